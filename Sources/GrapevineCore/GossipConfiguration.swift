@@ -98,23 +98,26 @@ public struct GossipConfiguration: Sendable, Hashable {
 
   /// The number of branches at each level of a push tree, 2 to 16.
   ///
-  /// With eight branches, a push reaches 64 members in two hops and 4,096 in four.
+  /// With eight branches, a status reaches 64 members in two hops and 4,096 in four. A change of
+  /// keys takes up to four times as many branches. It goes straight to every member if that takes
+  /// no more bytes than this many full packets.
   public var pushFanout = 8
 
   /// The number of different trees along which each push is sent, 1 to 4.
   ///
   /// With two trees, a lost packet rarely makes a member miss the push. A node that sees packet
-  /// loss may add one more tree. A large change takes one tree, and so does a shared push in a busy
-  /// cluster without loss. Without UDP, every push to nine or more members takes one tree.
+  /// loss may add more. A change takes one tree if it exceeds 18 kB, or if the link has a queue.
+  /// Without UDP, every push to nine or more members takes one tree.
   public var pushRedundancy = 2
 
   /// The maximum number of hops that a push travels, 1 to 64.
   public var pushHopLimit = 16
 
-  /// The number of changes in an interval above which the cluster is busy, 1 to 1,000.
+  /// The number of changes at once above which the cluster is busy, 1 to 1,000.
   ///
-  /// In a busy cluster, the changes of different members share their pushes. This is also the
-  /// maximum number of pushes about statuses and new members that a node starts in an interval.
+  /// The cluster is also busy above three times as many changes in an interval. The changes of
+  /// different members then share their pushes. This is also the maximum number of pushes about
+  /// statuses and new members that a node starts in an interval.
   public var pushLimit = 20
 
   /// The burst limit, in packets, for pushes about other members' status, 16 to 4,096.

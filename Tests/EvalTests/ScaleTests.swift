@@ -7,7 +7,7 @@ import Testing
 
 /// Tests of the `scale` scenario, which compares clusters of several sizes with a model.
 @Suite(.computing, .timeLimit(.minutes(15))) struct ScaleTests {
-  @Test(arguments: [(2, 1), (9, 1), (10, 2), (64, 2), (73, 2), (4_096, 4), (10_000, 5)])
+  @Test(arguments: [(2, 1), (64, 1), (100, 2), (1_000, 2), (4_096, 3), (10_000, 3)])
   func `a push takes as many hops as its tree is deep`(nodes: Int, hops: Int) throws {
     let model = ScaleModel(try options("scale"))
     #expect(model.figures(of: nodes)["hops.p50"] == Double(hops))

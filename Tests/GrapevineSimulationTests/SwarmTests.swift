@@ -29,6 +29,14 @@ private let seeds: Range<UInt64> = {
     #expect(report.duration > swarm.options.safetyDuration)
   }
 
+  /// In this run, nodes detach themselves on a route that has become longer and loses packets.
+  @Test(.slow, arguments: [false, true])
+  func `random loss doesn't keep a detached node slow`(sendsOverConnections: Bool) {
+    var options = Swarm(seed: 0x1e974c).options
+    options.configuration.sendsOverConnections = sendsOverConnections
+    #expect(throws: Never.self) { try Swarm(seed: 0x1e974c, options: options).run() }
+  }
+
   @Test(.slow) func `the same seed gives the same run, with or without tracing`() throws {
     let lines = LineCount()
     for seed in Scale.pick(100..<101, usual: 100..<104, full: 100..<104) as Range<UInt64> {

@@ -8,12 +8,7 @@ extension Engine {
   ) {
     var reader = start
     guard let byte = try? reader.byte(bytes) else { return }
-    var delta = replication.beginDelta(
-      Delta.Flags(rawValue: byte),
-      size: bytes.count,
-      from: peer,
-      node
-    )
+    var delta = AntiEntropy.DeltaResult(flags: Delta.Flags(rawValue: byte), size: bytes.count)
     // Don't push the sender as a new member while many members are joining. Each of them is then
     // pushed only by the node that it joined through.
     let wasStable =
@@ -23,19 +18,19 @@ extension Engine {
     while !reader.isAtEnd {
       guard let section = try? Section.readValidated(bytes, &reader) else { break }
       if case .answer(let sequence, let count) = section.signal {
-        delta.result.answer = (sequence, Int(count))
+        delta.answer = (sequence, Int(count))
         continue
       }
       let isNewMember = section.key == peer && !node.members.contains(peer)
       let outcome = applyFromPacket(section, bytes, via: .exchange, from: peer)
       if isNewMember, wasStable, node.members.contains(peer) { pushNewMember(peer) }
       hasNewStatus = hasNewStatus || outcome.hasProgress && section.claim != nil
-      replication.record(section, outcome, in: &delta, &node)
+      replication.record(section, outcome, in: &delta, from: peer, &node)
     }
-    replication.finish(delta, from: source, &node)
+    replication.finish(delta, from: peer, at: source, &node)
     guard !node.isSuperseded else { return }
-    if delta.result.hasProgress {
-      hasNewStatus ? announceUpdate() : announceChange()
+    if delta.hasProgress {
+      announceProgress(hasStatus: hasNewStatus)
       replication.forwardOffers(networkHealth, &node)
     }
     replication.sendDuePulls(&node)

@@ -105,7 +105,7 @@ extension Engine {
     node.streams.close(id, .finish)
     if replication.endSync(on: id) {
       announceUpdate()
-      replication.recordSync(with: MemberKey(peer))
+      replication.recordSync(with: MemberKey(peer), now: node.clock)
     }
     guard let ticket = session.owner.joinTicket else { return }
     let isAdmitted = node.members.contains(MemberKey(peer)) || node.hasCapacity(for: peer)

@@ -7,7 +7,7 @@ extension Engine {
 
   /// The version of the node's own state.
   @inline(__always)
-  package var ownVersion: Version { node.members.state(node.slot).version }
+  package var ownVersion: Version { node.ownVersion }
 
   package var ownIncarnation: UInt64 { node.members.status(node.slot).incarnation }
 
@@ -33,7 +33,6 @@ extension Engine {
   }
   /// Whether this node pulls changes at its own pace, because its link is full.
   package var isDetached: Bool { replication.isDetached }
-  package var flowCounts: FlowCounts { replication.flowCounts }
   package var replicationWaitCount: Int { queries.replication.waits.count }
   /// The number of name takeovers that are being tracked.
   package var takeoverCount: Int { names.takeovers.count }
@@ -64,7 +63,7 @@ extension Engine {
       names.check?.retryAt ?? .never,
       messaging.nextDue
     )
-    earliest = min(earliest, replication.nextDue(node))
+    earliest = min(earliest, replication.nextDue)
     for observation in detector.observations { earliest = min(earliest, observation.dueAt) }
     for index in detector.suspicions.indices {
       earliest = min(earliest, detector.suspicions[index].dueAt)

@@ -14,54 +14,42 @@ extension Engine {
     let turn = PushHeader.readTurn(bytes, &reader)
     // An unknown sender must not be able to make this node fan out packets.
     let isFromMember = node.members.contains(peer)
-    let isShared = turn != nil
+    let (isShared, network) = (turn != nil, networkHealth)
     if isFromMember,
-      replication.route(head, turn: turn, bytes, changes: reader, from: peer, networkHealth, &node)
+      replication.route(head, turn: turn, bytes, changes: reader, from: peer, network, &node)
     {
-      statuses.forward(
-        head,
-        bytes,
-        start,
-        isShared: isShared,
-        replication.trees(networkHealth),
-        &node
-      )
+      statuses.forward(head, bytes, start, replication.trees(network, node), &node)
     }
-    var (changeCount, hasStatus) = (0, false)
+    var (hasProgress, hasStatus) = (false, false)
     var behind: [MemberKey] = []
     while !reader.isAtEnd {
       guard let section = try? Section.readValidated(bytes, &reader) else { break }
       let outcome = applyFromPacket(section, bytes, via: .push, from: peer)
-      if outcome.hasProgress { changeCount += 1 }
+      hasProgress = hasProgress || outcome.hasProgress
       hasStatus = hasStatus || section.claim != nil
       if outcome.isBehind { behind.append(section.key) }
       guard isFromMember else { continue }
       if let mark = section.exit { detector.record(mark, of: section.key, &node) }
-      replication.handleSignal(of: section, bytes, isShared: isShared, networkHealth, &node)
-      if outcome.isBehind {
-        replication.recordGap(section, outcome, isShared: isShared, from: peer, node)
-      }
+      replication.handleSignal(of: section, bytes, isShared: isShared, from: peer, network, &node)
+      replication.record(section, outcome, isShared: isShared, from: peer, &node)
     }
     // An update about this node may have made it give up its name.
     guard !node.isSuperseded else { return }
-    if !hasStatus, changeCount > 0 || isFromMember && !behind.isEmpty {
-      replication.recordChanges(changeCount, size: bytes.count, now: node.clock)
-    }
-    if changeCount > 0 {
+    if hasProgress {
       node.metrics.pushesNew += 1
       node.metrics.pushHopsLast = Int(head.hops)
-      hasStatus ? announceUpdate() : announceChange()
-    } else if behind.isEmpty {
+      announceProgress(hasStatus: hasStatus)
+    } else if hasStatus, behind.isEmpty {
       heartbeats.recordRepeatedPush()
     }
     guard isFromMember else {
       if !behind.isEmpty { AntiEntropy.pull(behind, from: source, &node) }
       return
     }
-    replication.forwardOffers(networkHealth, &node)
+    replication.forwardOffers(network, &node)
     if !hasStatus {
       let size = bytes.count + node.outbox.packets.size - queuedSize
-      replication.recordPush(size: size, networkHealth, &node)
+      replication.recordPush(size: size, &node)
     }
     replication.sendDuePulls(&node)
   }

@@ -115,6 +115,7 @@ extension Engine {
     now: Instant
   ) -> ReplicationTicket {
     tick(now)
+    replication.hurry(networkHealth, &node)
     return queries.replication.begin(version, deadline: deadline, &node)
   }
 

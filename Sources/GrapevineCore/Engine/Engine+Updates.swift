@@ -23,16 +23,9 @@ extension Engine {
     }
   }
 
-  /// Schedules early heartbeats after a change of keys.
-  ///
-  /// In a busy cluster fingerprints always differ, so the heartbeats wait until the changes pause.
-  mutating func announceChange() {
-    guard replication.isBusy(node) else { return announceUpdate() }
-    if !replication.isDetached { heartbeats.announceAfterPause(&node) }
-  }
-
-  mutating func announceChange(after outcome: PushOutcome) {
-    outcome == .pushed ? announceChange() : announceUpdate(after: outcome)
+  /// Schedules early heartbeats after an update from a peer, unless hints announce it.
+  mutating func announceProgress(hasStatus: Bool) {
+    if hasStatus || node.configuration.push == .off { announceUpdate() }
   }
 
   /// Pushes this node's changes after version `base`.
@@ -42,11 +35,10 @@ extension Engine {
   mutating func pushOwnState(since base: Version, isUrgent: Bool = false) {
     guard ownVersion > base, !node.isSuperseded else { return }
     if node.outbox.reportsDetails { node.emitOwnChanges(since: base) }
-    let network = networkHealth
-    let size = replication.recordOwnChanges(since: base, network, &node)
-    announceChange(after: replication.push(since: base, isUrgent: isUrgent, network, &node))
-    // An offer is small, but the pulls and streams that follow it aren't.
-    if size > node.configuration.maximumPacketSize { replication.measureLink(network, &node) }
+    guard node.configuration.push == .tree, node.members.liveCount > 1 else {
+      return announceUpdate(after: .leftToHeartbeats)
+    }
+    replication.push(since: base, isUrgent: isUrgent, networkHealth, &node)
   }
 
   /// Pushes a member's status.

@@ -91,14 +91,15 @@ extension Engine {
       let observers = detector.currentObservers(&node)
       heartbeats.sendEarly(to: observers, networkHealth, isFlooded: isFlooded, &node)
     }
+    if node.clock >= replication.hintsDueAt {
+      replication.sendHints(to: detector.currentObservers(&node), networkHealth, &node)
+    }
     detectFailures()
     if locks.hasRings { auditAnnouncements() }
     if node.clock >= statuses.pending.dueAt {
       announceUpdate(after: statuses.flush(networkHealth, &node))
     }
-    if node.clock >= replication.pushesDueAt(node) {
-      announceChange(after: replication.advancePushes(networkHealth, &node))
-    }
+    if node.clock >= replication.pushesDueAt { replication.advancePushes(networkHealth, &node) }
     replication.sendDuePulls(&node)
     ask(queries.replication.advance(&node))
     queries.reachability.advance(&node)
@@ -121,7 +122,7 @@ extension Engine {
     deadline = min(deadline, heartbeats.nextDue)
     deadline = min(deadline, min(names.nextDue, messaging.nextDue))
     deadline = min(deadline, min(detector.nextDue, statuses.pending.dueAt))
-    deadline = min(deadline, replication.nextDue(node))
+    deadline = min(deadline, replication.nextDue)
     deadline = min(deadline, queries.nextDue, locks.nextDue)
     if let leaving = joins.leaving { deadline = min(deadline, leaving.nextDue(after: node.clock)) }
     return node.phase == .active ? min(deadline, state.nextDue) : deadline

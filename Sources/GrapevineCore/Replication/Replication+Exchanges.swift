@@ -14,12 +14,12 @@ extension Replication {
     isUrgent: Bool,
     _ node: inout LocalNode
   ) -> Bool {
-    // On a loaded link, an exchange mostly repeats what pushes or pulls are about to bring.
-    let isLoaded = flow.isDetached || flow.detached.contains(peer) || flow.link.isLoaded
-    if isLoaded, !isUrgent, heartbeat.memberCount == node.members.count {
+    // While changes flow, an exchange mostly repeats what pushes or pulls are about to bring.
+    let isPaced = !flow.links(to: peer, at: node.clock).areFree
+    let isRedundant = isPaced || heartbeat.isScheduled && writes.isBusy(node)
+    if isRedundant, !isUrgent, heartbeat.memberCount == node.members.count {
       guard heartbeat.isScheduled, node.random.chance(1, outOf: 4) else { return false }
     }
-    let isPaced = flow.isPaced(with: peer, at: node.clock)
     return antiEntropy.handleMismatch(
       in: heartbeat,
       from: peer,
@@ -39,21 +39,28 @@ extension Replication {
     _ network: NetworkHealth,
     _ node: inout LocalNode
   ) -> Version? {
-    let (conditions, queuedSize) = (flow.conditions(for: peer, node), node.outbox.packets.size)
-    let (isPaced, hasBacklog) = (conditions.isPaced, writes.upload.backlog != nil)
-    let result = antiEntropy.handleDigest(bytes, start, from: peer, at: source, conditions, &node)
+    let (links, queuedSize) = (flow.links(to: peer, at: node.clock), node.outbox.packets.size)
+    let hasBacklog = writes.upload.backlog != nil
+    antiEntropy.answers.uploaded = writes.upload.pass
+    defer { antiEntropy.answers.uploaded = nil }
+    let result = antiEntropy.handleDigest(bytes, start, from: peer, at: source, links, &node)
     // A paced exchange never leads to a stream. If it has brought nothing, a pull has to.
-    if isPaced, !flow.isDetached, let requested = result.stalled, requested.progress.version < .max
+    if !links.areFree, links.own != .full, let entry = result.stalled, entry.progress.version < .max
     {
-      let version = requested.progress.version + 1
-      flow.pulls.add(gap: requested.key, upTo: version, from: peer, at: node.clock, isBusy: true)
+      let hint = Hint(key: entry.key, version: entry.progress.version + 1)
+      flow.addGap(hint, from: peer, .answer, now: node.clock)
+    }
+    // A writer doesn't see its own link drop a push, but the pulls that follow.
+    if result.isPull, !links.isPeerFull, let version = result.confirmedVersion {
+      flow.link.evidence.recordLoss()
+      writes.recordLoss(after: version, node)
     }
     if result.hasBacklog {
       if hasBacklog { flow.detachment.recordBacklog(at: node.clock) }
-      flow.recordPushes(size: node.outbox.packets.size - queuedSize, network, &node)
+      flow.recordTraffic(size: node.outbox.packets.size - queuedSize, &node)
     }
     if hasBacklog, let version = result.confirmedVersion {
-      writes.upload.recordPulled(upTo: version, trees(network), node)
+      writes.upload.recordPulled(upTo: version, trees(network, node), node)
     }
     return result.confirmedVersion
   }
@@ -62,64 +69,58 @@ extension Replication {
 // MARK: Deltas
 
 extension Replication {
-  /// A delta packet whose sections are being applied.
-  struct IncomingDelta {
-    let peer: MemberKey
-    var result: AntiEntropy.DeltaResult
-    fileprivate let isBusy: Bool
-    fileprivate let isLinkFull: Bool
-    fileprivate var hasEntries: Bool = false
-  }
-
-  func beginDelta(
-    _ flags: Delta.Flags,
-    size: Int,
-    from peer: MemberKey,
-    _ node: borrowing LocalNode
-  ) -> IncomingDelta {
-    IncomingDelta(
-      peer: peer,
-      result: AntiEntropy.DeltaResult(flags: flags, size: size),
-      isBusy: isBusy(node) && node.members.contains(peer),
-      isLinkFull: flow.isPaced(with: peer, at: node.clock)
-    )
-  }
-
   /// Records what one of a delta's sections did to its replica.
   mutating func record(
     _ section: Section,
     _ outcome: ApplyResult,
-    in delta: inout IncomingDelta,
+    in delta: inout AntiEntropy.DeltaResult,
+    from peer: MemberKey,
     _ node: inout LocalNode
   ) {
-    delta.result.hasProgress = delta.result.hasProgress || outcome.hasProgress
+    delta.hasProgress = delta.hasProgress || outcome.hasProgress
     delta.hasEntries = delta.hasEntries || section.state?.entries.isEmpty == false
+    if outcome.hasProgress, section.claim == nil {
+      hints.add(section.key, isRepair: true, flow.state(at: node.clock), &node)
+    }
+    // On loaded links, the rest of a member's backlog is probably on its way in pushes.
+    let links = flow.links(to: section.key, at: node.clock)
+    var wanted = links.own == .full || links.areFree ? section.state?.end : nil
     if outcome.isBehind, case .piece(let piece) = section.signal {
       let base = node.members.request(for: section.key).progress.version
       let offset = antiEntropy.pieces.prefixSize(of: piece)
-      delta.result.prefix = PieceAssembly.Prefix(key: section.key, base: base, offset: offset)
+      delta.prefix = PieceAssembly.Prefix(key: section.key, base: base, offset: offset)
+      wanted = wanted ?? base + 1
     }
-    if outcome.isBehind { delta.result.behind.append(section.key) }
-    if outcome.isBehind, delta.isBusy, !delta.isLinkFull, let end = section.state?.end {
-      let due = node.clock.advanced(by: flow.reorderTime(node))
-      flow.pulls.add(gap: section.key, upTo: end, from: delta.peer, at: due, isBusy: true)
+    if outcome.isBehind, node.members.contains(peer), let wanted {
+      // The rest of an exchange's burst may still be on its way, like a push.
+      let cause: Gaps.Cause = flow.pulls.isWaiting(for: peer) ? .answer : .push
+      flow.addGap(Hint(key: section.key, version: wanted), from: peer, cause, now: node.clock)
     }
     if outcome.hasTombstone, node.tombstones.allowSend(section.key, now: node.clock) {
-      delta.result.tombstones.append(section.key)
+      delta.tombstones.append(section.key)
     }
   }
 
   /// Continues the exchange or the pull that a delta belongs to.
-  mutating func finish(_ delta: IncomingDelta, from source: Endpoint, _ node: inout LocalNode) {
-    let (result, peer) = (delta.result, delta.peer)
-    flow.handle(result, from: peer, now: node.clock)
+  mutating func finish(
+    _ delta: AntiEntropy.DeltaResult,
+    from peer: MemberKey,
+    at source: Endpoint,
+    _ node: inout LocalNode
+  ) {
+    flow.handle(delta, from: peer, now: node.clock)
+    let isPaced =
+      flow.state(at: node.clock) != .free || !flow.detached.isEmpty || writes.isBusy(node)
     // An older release answers a pull without pieces, so its large entries need a stream.
-    let isStuck =
-      !delta.hasEntries && result.flags.contains(.stream) && flow.pulls.isWaiting(for: peer)
-    // In a busy cluster, pulls fetch the rest.
-    let canPull = delta.isLinkFull || delta.isBusy && (delta.hasEntries || !result.behind.isEmpty)
-    let isPaced = result.answer != nil || canPull && !isStuck
-    antiEntropy.continueExchange(after: result, from: peer, at: source, isPaced: isPaced, &node)
+    let isStuck = !delta.hasEntries && flow.pulls.isWaiting(for: peer)
+    antiEntropy.continueExchange(
+      after: delta,
+      from: peer,
+      at: source,
+      mayStream: !isPaced || isStuck || delta.answer != nil,
+      mayAsk: !isPaced && delta.answer == nil && flow.pulls.gaps.count == 0,
+      &node
+    )
   }
 }
 

@@ -7,14 +7,6 @@ extension Replication {
   /// The number of pings of neighbors that await their ack.
   var openPingCount: Int { flow.link.pingCount }
 
-  var flowCounts: FlowCounts {
-    FlowCounts(
-      pulls: flow.pulls.sentCount,
-      pings: flow.link.sentCount,
-      hasUnfinishedPush: writes.hasUnfinishedPush
-    )
-  }
-
   func verifyLimits(
     of configuration: GossipConfiguration,
     _ node: borrowing LocalNode
@@ -25,9 +17,8 @@ extension Replication {
       ("pulls", flow.pulls.count, LinkMonitor.neighborLimit),
       ("gaps", flow.pulls.gaps.count, Gaps.limit),
       ("pings of neighbors", flow.link.pingCount, LinkMonitor.pingLimit),
-      ("transfers", antiEntropy.answers.transferCount, PullAnswers.transferLimit),
+      ("transfers", antiEntropy.answers.transfers.count, Transfers.limit),
       ("held offers", writes.offers.count, HeldOffers.limit),
-      ("submissions", writes.submissions.count, Submissions.limit),
       ("early sections", antiEntropy.earlySections.count, EarlySections.limit),
       ("bytes of early sections", antiEntropy.earlySections.size, EarlySections.sizeLimit),
       ("bytes of previews", previews.size, Previews.sizeLimit),
@@ -40,23 +31,5 @@ extension Replication {
       antiEntropy.syncs.count == streamCount,
       "\(antiEntropy.syncs.count) exchanges on \(streamCount) streams"
     )
-  }
-}
-
-/// What flow control has sent so far, and what it still has to send.
-package struct FlowCounts: Sendable {
-  package var pulls: Int = 0
-  /// The pings that measure the node's link.
-  package var pings: Int = 0
-  /// Whether a push has yet to take its further trees.
-  package var hasUnfinishedPush: Bool = false
-
-  /// The maximum number of pulls, and of such pings, after one input.
-  package static var neighborLimit: Int { LinkMonitor.neighborLimit }
-
-  package init(pulls: Int = 0, pings: Int = 0, hasUnfinishedPush: Bool = false) {
-    self.pulls = pulls
-    self.pings = pings
-    self.hasUnfinishedPush = hasUnfinishedPush
   }
 }

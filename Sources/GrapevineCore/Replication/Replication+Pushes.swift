@@ -1,6 +1,6 @@
 // Collects and holds the pushes of other members, and notices what they lack.
 extension Replication {
-  /// Collects a submission or holds an offer, and returns whether any other push must be forwarded.
+  /// Collects, holds or forwards a shared push or an offer; returns whether it is any other push.
   mutating func route(
     _ head: PushHeader,
     turn: UInt32?,
@@ -13,10 +13,10 @@ extension Replication {
     if let turn {
       flow.remind(peer, &node)
       guard head.arc != Arc(submittingTo: node.key) else {
-        writes.collector.adopt(turn &- 1)
+        writes.collector.adopt(turn &- 1, now: node.clock)
         guard node.configuration.push == .tree else { return false }
         let sections = copy(bytes, changes.offset..<changes.end)
-        writes.collector.add(sections, trees(network), &node)
+        writes.collector.add(sections, trees(network, node), &node)
         if flow.detached.contains(peer) { Upload.acknowledge(sections, of: peer, &node) }
         return false
       }
@@ -24,12 +24,15 @@ extension Replication {
       if writes.upload.count > 0 {
         confirmUpload(Upload.number(of: copy(bytes, changes.offset..<changes.end)), network, &node)
       }
-      writes.collector.adopt(turn)
-      writes.collector.recordPush(at: node.clock)
+      writes.collector.adopt(turn, now: node.clock)
     }
     guard let (key, version) = PushHeader.offer(bytes, changes), node.members.contains(key) else {
-      return true
+      guard let turn else { return true }
+      let range = changes.offset..<changes.end
+      trees(network, node).forward(bytes, range, turn: turn, after: head, &node)
+      return false
     }
+    guard Trees.forwards(head, node) else { return false }
     writes.offers.add(key, at: version, head, isShared: turn != nil, now: node.clock)
     return false
   }
@@ -38,6 +41,7 @@ extension Replication {
     of section: Section,
     _ bytes: Span<UInt8>,
     isShared: Bool,
+    from peer: MemberKey,
     _ network: NetworkHealth,
     _ node: inout LocalNode
   ) {
@@ -52,10 +56,18 @@ extension Replication {
         case .preview(let base, let entries) = inner.signal
       else { return }
       return previews.add(entries, after: base, whole.span, of: section.key, &node)
-    case .turn, .piece, nil: break
+    case .hints(let content) where !flow.isDetached:
+      var reader = WireReader(content)
+      while !reader.isAtEnd, let hint = try? Hint.read(bytes, &reader) {
+        guard hint.key != node.key, let slot = node.members.slot(of: hint.key),
+          node.members.state(slot).version < hint.version
+        else { continue }
+        flow.addGap(hint, from: peer, .push, now: node.clock)
+      }
+    case .turn, .piece, .hints, nil: break
     }
     if isShared, section.key == node.key, let state = section.state {
-      writes.submissions.confirm(end: state.end, now: node.clock)
+      writes.recordReturn(of: state.end)
     }
   }
 
@@ -65,45 +77,47 @@ extension Replication {
     _ node: inout LocalNode
   ) {
     guard writes.upload.count > 0, !node.isSuperseded else { return }
-    writes.upload.confirm(number, pathTime: flow.link.pathTime, node)
-    writes.continueUpload(trees(network), &node)
+    writes.upload.confirm(number, pathTime: flow.link.evidence.pathTime, node)
+    writes.continueUpload(trees(network, node), &node)
   }
 
-  /// Schedules a pull for a section that has left this node behind.
-  mutating func recordGap(
+  /// Records what a pushed section did to its replica.
+  mutating func record(
     _ section: Section,
     _ outcome: ApplyResult,
     isShared: Bool,
     from peer: MemberKey,
-    _ node: borrowing LocalNode
+    _ node: inout LocalNode
   ) {
+    if outcome.hasProgress, section.claim == nil {
+      // A piece has made progress only if it has completed its section.
+      var size = section.state?.entries.count ?? 0
+      if case .piece(let piece) = section.signal { size = piece.totalSize }
+      writes.recordChanges(1, size: size, now: node.clock)
+      hints.add(section.key, isRepair: false, flow.state(at: node.clock), &node)
+    }
     // A detached node pulls all members in turn anyway.
-    guard !isShared || !flow.isDetached else { return }
+    if case .hints = section.signal, flow.isDetached { return }
+    guard outcome.isBehind, !isShared || !flow.isDetached else { return }
     // On loaded links, the rest of a change may take long. Only a later section proves a loss.
-    let isSlow = isShared && !section.isOffer && flow.isPaced(with: section.key, at: node.clock)
-    guard let end = isSlow ? outcome.missingBase : section.state?.end ?? 0 else { return }
-    // Wait for the other packets of a large change, and for a push that a shared one has overtaken.
-    let isPart = section.state?.isComplete == false
-    let mayWait = !section.isOffer && (isShared || isPart)
-    let due = node.clock.advanced(by: mayWait ? flow.reorderTime(node) : .zero)
-    let isBusy = isBusy(node) && !section.isOffer
-    flow.pulls.add(gap: section.key, upTo: end, from: peer, at: due, isBusy: isBusy)
-  }
-
-  /// Counts the changes of a received push toward a busy cluster.
-  mutating func recordChanges(_ count: Int, size: Int, now: Instant) {
-    writes.recordChanges(count, size: size, now: now)
+    let isSlow =
+      isShared && !section.isOffer && !flow.links(to: section.key, at: node.clock).areFree
+    guard let version = outcome.missingBase ?? (isSlow ? nil : section.state?.end ?? 0) else {
+      return
+    }
+    let hint = Hint(key: section.key, version: version)
+    flow.addGap(hint, from: peer, section.isOffer ? .offer : .push, now: node.clock)
   }
 
   /// Counts the bytes of a received push and of its forwarded copies toward the link's load.
-  mutating func recordPush(size: Int, _ network: NetworkHealth, _ node: inout LocalNode) {
-    if antiEntropy.earlySections.isBackedUp(node) { flow.link.recordLostPushes(1) }
-    flow.recordPushes(size: size, network, &node)
+  mutating func recordPush(size: Int, _ node: inout LocalNode) {
+    if antiEntropy.earlySections.isBackedUp(node) { flow.link.evidence.recordLoss() }
+    flow.recordTraffic(size: size, &node)
   }
 
   /// Forwards the offers whose changes have arrived.
   mutating func forwardOffers(_ network: NetworkHealth, _ node: inout LocalNode) {
     guard writes.offers.count > 0, !node.isSuperseded else { return }
-    writes.offers.forward(turn: writes.collector.turn, trees(network), &node)
+    writes.offers.forward(turn: writes.collector.turn, trees(network, node), &node)
   }
 }

@@ -7,9 +7,8 @@ extension Replication {
   /// Opens a stream to a member whose packets don't arrive.
   mutating func syncWithoutPackets(with peer: MemberKey, _ node: inout LocalNode) {
     // A full link loses packets too, and a sync would add to its load.
-    guard !flow.isPaced(with: peer, at: node.clock), let slot = node.members.slot(of: peer) else {
-      return
-    }
+    guard flow.links(to: peer, at: node.clock).areFree, let slot = node.members.slot(of: peer)
+    else { return }
     antiEntropy.requestSync(
       with: peer,
       at: node.members.endpoint(inSlot: slot),
@@ -127,7 +126,8 @@ extension Replication {
   }
 
   /// Resets the back-off after a stream to a peer delivered an update.
-  mutating func recordSync(with peer: MemberKey) {
-    antiEntropy.exchanges.update(peer) { $0.streamBackoff = .zero }
+  mutating func recordSync(with peer: MemberKey, now: Instant) {
+    antiEntropy.exchanges.update(peer) { $0.endBackoff() }
+    flow.pulls.resumeGaps(now: now)
   }
 }

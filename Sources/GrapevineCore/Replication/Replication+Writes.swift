@@ -1,61 +1,53 @@
 // Pushes this node's own changes, and tells flow control what that has cost.
 extension Replication {
-  /// Prepares the link for this node's changes after version `base`, and returns their size.
-  mutating func recordOwnChanges(
-    since base: Version,
-    _ network: NetworkHealth,
-    _ node: inout LocalNode
-  ) -> Int {
-    flow.detachment.recordChange(now: node.clock)
-    let size = node.members.liveCount > 1 ? Self.sizeOfChanges(since: base, node) : 0
-    if size >= LinkMonitor.burstChangeSize, flow.link.hasUnmeasuredNeighbor(node) {
-      // Measure the base round trip before this change fills the queue.
-      measureLink(network, &node)
-    }
-    return size
-  }
-
   /// Pushes this node's changes after version `base`, at once unless others just left.
   mutating func push(
     since base: Version,
     isUrgent: Bool,
     _ network: NetworkHealth,
     _ node: inout LocalNode
-  ) -> PushOutcome {
+  ) {
+    flow.detachment.recordChange(now: node.clock)
+    hints.add(node.key, isRepair: false, flow.state(at: node.clock), &node)
+    // The first pings must leave before the change fills the queue. This also counts a change that
+    // is only offered.
+    flow.recordTraffic(size: Self.sizeOfChanges(since: base, node), &node)
     run(network, &node) { $0.add(since: base, isUrgent: isUrgent, $1, &$2) }
   }
 
+  /// Pushes this node's changes without delay, because a caller waits for their replication.
+  mutating func hurry(_ network: NetworkHealth, _ node: inout LocalNode) {
+    guard flow.state(at: node.clock) == .free else { return }
+    run(network, &node) { $0.flush(isAwaited: true, $1, &$2) }
+  }
+
   /// Sends the pushes that are due.
-  mutating func advancePushes(_ network: NetworkHealth, _ node: inout LocalNode) -> PushOutcome {
-    let patience = flow.patience(node)
-    flow.link.recordLostPushes(writes.submissions.overduePacketCount(node))
-    return run(network, &node) { $0.advance(patience: patience, $1, &$2) }
+  mutating func advancePushes(_ network: NetworkHealth, _ node: inout LocalNode) {
+    run(network, &node) { $0.advance($1, &$2) }
   }
 
   /// Pushes all that this node has written or collected, before it leaves.
   mutating func finishPushes(_ network: NetworkHealth, _ node: inout LocalNode) {
-    writes.finish(trees(network), &node)
+    writes.finish(trees(network, node), &node)
   }
 
   private mutating func run(
     _ network: NetworkHealth,
     _ node: inout LocalNode,
-    step: (inout StatePush, Trees, inout LocalNode) -> PushOutcome
-  ) -> PushOutcome {
-    guard !node.isSuperseded else { return .deferred }
-    let (trees, before) = (trees(network), node.outbox.packets.size)
-    let outcome = step(&writes, trees, &node)
-    flow.recordPushes(size: node.outbox.packets.size - before, network, &node)
-    return outcome
+    step: (inout StatePush, Trees, inout LocalNode) -> Void
+  ) {
+    guard !node.isSuperseded else { return }
+    let (trees, before) = (trees(network, node), node.outbox.packets.size)
+    step(&writes, trees, &node)
+    flow.recordTraffic(size: node.outbox.packets.size - before, &node)
   }
 
-  /// Returns the size of this node's changes, but stops counting once they exceed a packet.
+  /// Returns the size of this node's changes, but stops counting once they cause a ping.
   private static func sizeOfChanges(since base: Version, _ node: borrowing LocalNode) -> Int {
     var size: Int = 0
-    let limit = node.configuration.maximumPacketSize
     node.members.state(node.slot).forEach(after: base) { entry in
       size += entry.size
-      return size <= limit
+      return size < LinkMonitor.sizePerPing
     }
     return size
   }

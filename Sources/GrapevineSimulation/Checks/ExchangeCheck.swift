@@ -2,7 +2,7 @@ import GrapevineCore
 
 /// Checks that one input causes no more packets of each kind than the protocol needs.
 ///
-/// It trusts the engine's counts of pushes, pulls, observed members, suspected members, replication
+/// It trusts the engine's counts of pushes, observed members, suspected members, replication
 /// waits and lock packets. It also trusts the engine to say whether an address belongs to a
 /// member.
 package final class ExchangeCheck: Check {
@@ -17,8 +17,8 @@ package final class ExchangeCheck: Check {
   /// All nodes share these counts, because the simulation drains one node's outputs at a time.
   private var counts = [Int](repeating: 0, count: PacketKind.allCases.count + 1)
   private var packets: [(target: Endpoint, size: Int)] = []
-  /// The number of deltas since the last input that carry pieces of an entry.
-  private var pieceCount: Int = 0
+  /// The same for each ``PacketRole``.
+  private var roleCounts: [Int] = Array(repeating: 0, count: PacketRole.allCases.count)
   /// The members that joined during the last input.
   private var newMembers: [MemberKey] = []
   private var states = PerNode<State>()
@@ -28,12 +28,13 @@ package final class ExchangeCheck: Check {
     var pushCount = 0
     var observedCount = 0
     var takeoverCount = 0
-    var flow: FlowCounts = FlowCounts()
+    var statusPushes: (start: Instant, count: Int) = (.zero, 0)
+    var linkPingAllowedAt: Instant = .zero
   }
 
   /// The work that an engine had in progress during an input.
   private struct Load {
-    /// The number of pushes that the engine started for this input, or sent along further trees.
+    /// The number of pushes that the engine started for this input.
     var newPushCount: Int
     var observedCount: Int
     /// The number of suspects that the engine may have pinged, round robin or in an exit check.
@@ -52,7 +53,10 @@ package final class ExchangeCheck: Check {
     // Ignore message packets, which are paced by their window and rate, not by inputs.
     guard !packet.isChannelPacket else { return }
     packets.append((target, packet.count))
-    guard !packet.isPieceOfAnswer else { return pieceCount += 1 }
+    if let role = PacketRole(packet) {
+      roleCounts[role.rawValue] += 1
+      guard role == .statusPush else { return }
+    }
     counts[Int(packet.kind?.rawValue ?? 0)] += 1
   }
 
@@ -66,13 +70,9 @@ package final class ExchangeCheck: Check {
 
   override func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
     let newPushCount = engine.node.outbox.metrics.pushesOut - states[node].pushCount
-    let (flow, previousFlow) = (engine.flowCounts, states[node].flow)
     if !packets.isEmpty {
-      // Flow control sends these on its own account, within the limits of its tables.
-      deduct(flow.pulls - previousFlow.pulls, of: .digest, limit: FlowCounts.neighborLimit)
-      deduct(flow.pings - previousFlow.pings, of: .ping, limit: FlowCounts.neighborLimit)
       let load = Load(
-        newPushCount: newPushCount + (previousFlow.hasUnfinishedPush ? 1 : 0),
+        newPushCount: newPushCount,
         observedCount: max(states[node].observedCount, engine.observedCount),
         suspectedCount: min(engine.suspectedCount, SuspicionList.pingBatchLimit)
           + engine.exitCheckCount,
@@ -80,23 +80,42 @@ package final class ExchangeCheck: Check {
         lockPacketLimit: engine.lockPacketLimit,
         takeoverCount: max(states[node].takeoverCount, engine.takeoverCount)
       )
+      verifyRoles(input, states[node].limits, load, at: node)
       verify(input, states[node].limits, load, at: node)
       if packets.count > 1, case .datagram(_, let size, let source) = input {
         verifyAnswer(to: source, size, engine, at: node)
       }
       packets.removeAll(keepingCapacity: true)
       for kind in counts.indices { counts[kind] = 0 }
-      pieceCount = 0
+      for role in roleCounts.indices { roleCounts[role] = 0 }
     }
     if !newMembers.isEmpty { newMembers.removeAll(keepingCapacity: true) }
-    states[node].flow = flow
     states[node].pushCount += newPushCount
     states[node].observedCount = engine.observedCount
     states[node].takeoverCount = engine.takeoverCount
   }
 
-  private func deduct(_ count: Int, of kind: PacketKind, limit: Int) {
-    counts[Int(kind.rawValue)] -= min(count, limit, counts[Int(kind.rawValue)])
+  private func verifyRoles(_ input: Input, _ limits: PacketLimits, _ load: Load, at node: Int) {
+    let now = simulation.clockReading(of: node)
+    // The shortest interval is nine tenths of the setting, so this time touches at most two.
+    if now.since(states[node].statusPushes.start) >= limits.interval.tenth * 9 {
+      states[node].statusPushes = (now, 0)
+    }
+    states[node].statusPushes.count += roleCounts[PacketRole.statusPush.rawValue]
+    for role in PacketRole.allCases {
+      let count = role == .statusPush ? states[node].statusPushes.count : roleCounts[role.rawValue]
+      let limit = limits.limit(of: role, after: input, load)
+      if count > limit { fail(node, "sent \(count) packets as \(role): \(limit) are allowed") }
+    }
+    // The pings that measure the link come on top, but only after a pause.
+    let ping = Int(PacketKind.ping.rawValue)
+    let excess = max(
+      counts[ping] - limits.limit(of: .ping, after: input, load),
+      counts.reduce(0, +) - limits.limit(after: input, load)
+    )
+    guard excess > 0, now >= states[node].linkPingAllowedAt else { return }
+    counts[ping] -= min(counts[ping], LinkMonitor.neighborLimit)
+    states[node].linkPingAllowedAt = now.advanced(by: LinkMonitor.pingPause)
   }
 
   private func verify(_ input: Input, _ limits: PacketLimits, _ load: Load, at node: Int) {
@@ -109,7 +128,6 @@ package final class ExchangeCheck: Check {
         fail(node, "sent \(count) packets of kind \(kind) after \(input): \(limit) are allowed")
       }
     }
-    if pieceCount > PullRequest.windowLimit { fail(node, "sent \(pieceCount) pieces at once") }
     let (count, limit) = (counts.reduce(0, +), limits.limit(after: input, load))
     if count > limit {
       fail(node, "sent \(count) packets after \(input): \(limit) are allowed")
@@ -149,6 +167,11 @@ extension ExchangeCheck {
     /// member. After a mass failure, one more heartbeat goes to a member that has been heard from
     /// since. The last one goes to an unreachable member or a seed address.
     let heartbeats: Int
+    let observerCount: Int
+    let interval: TimeAmount
+    let pushLimit: Int
+    /// The number of packets in one shared push, which may go to every member.
+    let sharedPush: Int
 
     init(_ configuration: GossipConfiguration) {
       burst = configuration.burst
@@ -158,6 +181,23 @@ extension ExchangeCheck {
       relays = configuration.verificationLimit * configuration.relayCount
       relayCount = configuration.relayCount
       heartbeats = 2 * configuration.observerCount + 4
+      observerCount = configuration.observerCount
+      interval = TimeAmount(configuration.interval)
+      pushLimit = configuration.pushLimit
+      sharedPush = fanout * configuration.maximumPacketSize / Trees.overhead
+    }
+
+    /// Returns the limit for one input, or for two intervals in the case of status pushes.
+    func limit(of role: PacketRole, after input: Input, _ load: Load) -> Int {
+      switch (role, input) {
+      case (.statusPush, _): 2 * pushLimit * push
+      case (.sharedPush, .datagram(.push, _, _)): (load.newPushCount + 1) * sharedPush
+      case (.sharedPush, _): load.newPushCount * sharedPush
+      case (.piece, .datagram(.digest, _, _)): PullRequest.windowLimit
+      case (.pull, .datagram), (.pull, .deadline): LinkMonitor.neighborLimit
+      case (.hint, .deadline): observerCount
+      case (.piece, _), (.pull, _), (.hint, _): 0
+      }
     }
 
     /// Returns the limit for all kinds together, or `.max` if only the per-kind limits apply.

@@ -45,14 +45,6 @@ extension [UInt8] {
   /// The kind in the packet's header, or nil if the header is truncated or the kind is unknown.
   var kind: PacketKind? { count >= PacketHeader.size ? PacketKind(rawValue: self[3]) : nil }
 
-  /// Whether the packet is a delta that begins with a piece of a large entry.
-  var isPieceOfAnswer: Bool {
-    guard kind == .delta, count > PacketHeader.size + 1 else { return false }
-    var reader = WireReader(PacketHeader.size + 1..<count)
-    guard case .piece = (try? Section.readValidated(span, &reader))?.signal else { return false }
-    return true
-  }
-
   /// Whether the packet belongs to a message channel.
   var isChannelPacket: Bool {
     let start = PacketHeader.size + PushHeader.size

@@ -35,13 +35,19 @@ extension Forger {
   ) {
     var content: [UInt8] = []
     let signal: Signal
-    switch choices.below(isNested ? 4 : 5) {
+    switch choices.below(isNested ? 5 : 6) {
     case 0: signal = .turn(UInt32(truncatingIfNeeded: choices.number()))
     case 1: signal = .detached(milliseconds: UInt32(truncatingIfNeeded: choices.number()))
     case 2: signal = .answer(sequence(), packetCount: choices.byte())
     case 3:
       for _ in 0..<choices.below(4) { appendEntry(to: &content) }
       signal = .preview(base: choices.number(), entries: content.indices)
+    case 4:
+      for _ in 0..<choices.below(4) {
+        content.appendFixed(key?.rawValue ?? choices.number(), size: 8)
+        content.appendVarint(choices.number())
+      }
+      signal = .hints(content.indices)
     default:
       // The whole section, or one of its halves.
       let head = Section.begin(key ?? .lowest, in: &content)

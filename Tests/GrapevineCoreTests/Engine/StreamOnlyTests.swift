@@ -13,7 +13,7 @@ struct PacketOnlyTests {
     pump.isStreamLost = { from, to in
       (from == 3 && others.contains(to)) || (to == 3 && others.contains(from))
     }
-    try pump.set(3, "large", String(repeating: "x", count: 50_000))
+    try pump.set(3, "large", String(repeating: "x", count: 70_000))
     pump.run(for: .seconds(60))
     try pump.set(3, "small", "value")
     pump.run(for: .seconds(10))
@@ -26,7 +26,7 @@ struct PacketOnlyTests {
   @Test func `a large value replicates through a member whose streams work`() throws {
     let pump = try pump(without: [0, 1])
     for engine in pump.engines {
-      #expect(engine.entry("large", of: "d")?.value.count == 50_000)
+      #expect(engine.entry("large", of: "d")?.value.count == 70_000)
       #expect(engine.entry("small", of: "d")?.text == "value")
     }
   }
@@ -41,12 +41,12 @@ struct PacketOnlyTests {
     _ = pump.join(reader, to: owner)
     let held = pump.engines[owner].streamAccepted(from: FakePeer.endpoint, now: pump.now)
     pump.isStreamLost = { from, _ in from == owner }
-    try pump.set(owner, "large", String(repeating: "x", count: 50_000))
+    try pump.set(owner, "large", String(repeating: "x", count: 70_000))
     pump.run(for: .seconds(70))
     #expect(pump.engines[reader].entry("large", of: "owner") == nil)
     pump.engines[owner].streamClosed(held, .reset, now: pump.now)
     pump.run(for: .seconds(2))
-    #expect(pump.engines[reader].entry("large", of: "owner")?.value.count == 50_000)
+    #expect(pump.engines[reader].entry("large", of: "owner")?.value.count == 70_000)
   }
 
   @Test func `a member without working streams stays live, and the failures are counted`() throws {

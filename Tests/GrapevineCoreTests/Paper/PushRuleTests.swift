@@ -30,22 +30,22 @@ import Testing
   }
 
   @Test(.slow, arguments: [1, 2, 4])
-  func `a change reaches all members immediately, in at most two hops`(redundancy: Int) throws {
+  func `a change reaches all members immediately, and again through each further lane`(
+    redundancy: Int
+  ) throws {
     var configuration = GossipConfiguration()
     configuration.pushRedundancy = redundancy
     var pump = Self.cluster(20, configuration)
     let before = pump.now
     try pump.set(7, "key", "value")
     #expect(Self.holders(pump, "key", of: 7) == 20 && pump.now == before)
-    #expect(pump.packets(.push).count == 19)
-    pump.run(for: .milliseconds(5))
-    #expect(pump.packets(.push).count == redundancy * 19)
+    #expect(pump.packets(.push).count <= 19 + redundancy - 1)
+    pump.run(for: .milliseconds(21))
     for index in 0..<20 where index != 7 {
-      #expect((1...2).contains(pump.engines[index].metrics.pushHopsLast))
-      #expect(pump.engines[index].metrics.pushesNew >= 1)
-      #expect(pump.packets(.push).count { $0.to == index } == redundancy)
+      #expect(pump.engines[index].metrics.pushHopsLast == 1)
+      // One more packet is the hint.
+      #expect(pump.packets(.push).count { $0.to == index } == redundancy + 1)
     }
-    #expect(pump.packets(.push).allSatisfy { $0.to != 7 })
   }
 
   @Test(.slow) func `a change reaches all members even if one first-hop packet is lost`() throws {
@@ -62,7 +62,7 @@ import Testing
         return counter.count == lost + 1
       }
       try pump.set(7, "key-\(lost)", "value")
-      pump.run(for: .milliseconds(5))
+      pump.run(for: .milliseconds(21))
       let count = Self.holders(pump, "key-\(lost)", of: 7)
       #expect(count == 20, "\(count) hold what packet \(lost) carried")
     }
@@ -84,28 +84,27 @@ import Testing
     let pushes = pump.engines[0].metrics.pushesOut
     pump.run(for: .milliseconds(1))
     for key in ["b", "c", "d"] { #expect(Self.holders(pump, key, of: 0) == 5) }
-    #expect(pump.engines[0].metrics.pushesOut == pushes + 1)
+    #expect(pump.engines[0].metrics.pushesOut == pushes + 2)
   }
 
   @Test(arguments: [1, 20])
-  func `changes beyond half of pushLimit take one tree, and wait for a collector`(limit: Int) throws
-  {
+  func `changes beyond a burst of pushLimit share the pushes of two collectors`(limit: Int) throws {
     var configuration = GossipConfiguration()
     configuration.pushPause = .zero
     configuration.pushLimit = limit
     var pump = Self.cluster(4, configuration)
     pump.run(for: .seconds(5))
-    for index in 0...limit / 2 {
+    for index in 0...limit {
       try pump.set(0, "key-\(index)", "1")
       #expect(Self.holders(pump, "key-\(index)", of: 0) == 4)
     }
-    pump.run(for: .milliseconds(5))
-    try pump.set(0, "first", "1")
     pump.forget()
     for index in 0..<5 { try pump.set(0, "shared-\(index)", "1") }
-    #expect(Self.holders(pump, "first", of: 0) == 4 && Self.holders(pump, "shared-0", of: 0) <= 2)
+    #expect(Self.holders(pump, "shared-0", of: 0) <= 3)
     pump.run(for: .milliseconds(20))
-    #expect(Self.holders(pump, "shared-4", of: 0) == 4 && pump.packets(.push).count <= 5 + 3)
+    // Each lane has five submissions and a push to three members, and each node sends a hint.
+    #expect(pump.packets(.push).count <= 2 * (5 + 3) + 4)
+    #expect(Self.holders(pump, "shared-4", of: 0) == 4)
     pump.run(for: .seconds(5))
     for key in ["again", "once-more"].prefix(limit) { try pump.set(0, key, "1") }
     #expect(Self.holders(pump, "again", of: 0) == 4)
@@ -198,10 +197,11 @@ struct ForwardingTests {
     return HandMadeSection(base: base, end: end, entries: [entry]).bytes(key)
   }
 
-  @Test func `a gap in a push triggers an immediate pull, only once for duplicates`() throws {
+  @Test func `a gap in a push soon triggers a pull, only once for duplicates`() throws {
     var stage = Stage(3)
     let section = Self.state(5, 6, of: stage.key(2))
     stage.send(1, .push, Self.push(1, section))
+    stage.run(for: .milliseconds(6))
     let digests = stage.packets(.digest)
     #expect(digests.count == 1 && digests.first?.member == 1)
     stage.send(1, .push, Self.push(1, section))
@@ -214,15 +214,16 @@ struct ForwardingTests {
     #expect(try DigestEntry.read(bytes.span, &reader).key == .lowest)
     let wanted = try DigestEntry.read(bytes.span, &reader)
     #expect(wanted.key == stage.key(2) && wanted.progress == .none)
-    // A pull without an answer is repeated twice, and then the gap is left to heartbeats.
+    // A pull without an answer is repeated, and then the gap is left to heartbeats.
     stage.run(for: .seconds(3))
-    #expect(stage.engine.metrics.pullsOut == 3)
+    #expect(stage.engine.metrics.pullsOut == Gaps.attemptLimit)
   }
 
   @Test func `a push about an unknown member triggers a pull`() {
     var stage = Stage(3)
     let unknown = MemberKey(MemberID(name: "unknown", generation: 1))
     stage.send(1, .push, Self.push(1, Self.state(0, 1, of: unknown)))
+    stage.run(for: .milliseconds(6))
     #expect(stage.packets(.digest).count == 1 && stage.packets(.digest).first?.member == 1)
   }
 

@@ -9,7 +9,7 @@ struct PushBudgetTests {
     configuration.pushFanout = fanout
     configuration.membershipPushLimit = 16
     var stage = Stage(3, configuration)
-    _ = try stage.engine.update([.set(key: "key", value: [1], timeToLive: nil)], now: stage.now)
+    stage.sendDelta(1, about: 2, MemberStatus(incarnation: 1))
     stage.run(for: .milliseconds(100))
     let early = stage.packets(.heartbeat).filter { $0.bytes[PacketHeader.size] == 0 }
     #expect(Set(early.map(\.member)).isSuperset(of: [0, 1, 2]))

@@ -10,7 +10,7 @@ import Testing
     var load = WriteLoad()
     load.size = 64
     let report = try load.run(seed: 1)
-    #expect(report.packets <= 200 && report.bytes <= 45_000)
+    #expect(report.packets <= 300 && report.bytes <= 70_000)
     #expect(report.busiestNodeBytes <= 2 * report.bytes)
     #expect(report.staleness.percentile(99) <= 50 && report.settlingTime != nil)
   }
@@ -19,8 +19,8 @@ import Testing
     var load = WriteLoad()
     (load.size, load.writerCount, load.rate, load.valueSize) = (16, 1, 100, 1_000)
     let report = try load.run(seed: 1)
-    #expect(report.busiestNodeBytes <= 3 * load.writtenBytes)
-    #expect(report.bytes <= load.writtenBytes * 5 / 4)
+    #expect(report.busiestNodeBytes <= 5 * load.writtenBytes)
+    #expect(report.bytes <= load.writtenBytes * 5 / 2)
   }
 
   @Test(.slow) func `changes on their way cause no fallback streams on long paths`() throws {
@@ -64,6 +64,36 @@ import Testing
     for writer in simulation.liveNodes {
       let versions = simulation.liveNodes.map { simulation.engine(at: $0).version(of: "\(writer)") }
       #expect(Set(versions).count == 1)
+    }
+  }
+
+  @Test func `a wait for replication doesn't wait for a collector`() throws {
+    let simulation = try Simulation.formed(size: 4)
+    try simulation.write(for: 500)
+    let version = try simulation.set(1, "key", "value")
+    let ticket = simulation.mutate(1) {
+      $0.beginReplicationWait(upTo: version, deadline: .never, now: $1)
+    }
+    try simulation.run(for: .milliseconds(8))
+    #expect(
+      simulation.events(of: 1).contains { $0.event == .replicationFinished(ticket, missing: []) }
+    )
+  }
+
+  @Test(arguments: [1, 5_000])
+  func `members with smaller packets pass on the changes of one with larger packets`(size: Int)
+    throws
+  {
+    var large = GossipConfiguration()
+    large.maximumPacketSize = 4_000
+    let simulation = try Simulation.formed(size: 12)
+    let writer = simulation.add(name: "large", configuration: large)
+    simulation.join(writer, to: 0)
+    try simulation.run(for: .seconds(1))
+    for round in 0..<5 {
+      try simulation.set(writer, "key", String(repeating: "\(round)", count: 2_500 + size))
+      try simulation.requireConvergence(within: .milliseconds(3))
+      try simulation.run(for: .milliseconds(10))
     }
   }
 

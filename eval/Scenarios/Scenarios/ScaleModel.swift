@@ -8,6 +8,8 @@ struct ScaleModel: Sendable {
   /// The mean one-way latency, in milliseconds.
   let latency: Double
   let configuration = GossipConfiguration()
+  /// The bytes of the section with a measured update.
+  private static let changeSize: Int = 40
 
   init(_ options: Options) {
     interval = options.interval.seconds
@@ -22,25 +24,28 @@ struct ScaleModel: Sendable {
     let heartbeats = (1 + 1.0 / 16) / interval
     let pings = 2.0 / 16 / interval
     let bytes = heartbeats * ScaleModel.heartbeatSize + pings * ScaleModel.pingSize
-    let hops = hops(size)
+    let fanout = Trees.fanout(among: size, size: ScaleModel.changeSize, configuration)
+    let (statusHops, hops) = (
+      hops(size, fanout: configuration.pushFanout), hops(size, fanout: fanout)
+    )
     func median(_ value: Double) -> JSON { ["p50": value] }
     return TrafficCount(packets: heartbeats + pings, packetBytes: bytes).figures.adding([
       "hops": median(Double(hops)), "propagation_ms": median(Double(hops) * latency),
-      "detection_all_ms": median(detectionTime(hops)),
+      "detection_all_ms": median(detectionTime(statusHops)),
       "bytes_per_member": ScaleModel.memoryPerMember + ScaleModel.memoryPerNode / Double(size),
     ])
   }
 
   /// Returns the depth of the push tree for a cluster of `size` nodes.
   ///
-  /// Each hop splits the remaining arc of members into `pushFanout` parts.
-  private func hops(_ size: Int) -> Int {
+  /// Each hop splits the remaining arc of members into `fanout` parts.
+  private func hops(_ size: Int, fanout: Int) -> Int {
     var hops = 0
     var arc = size - 1
     while arc > 0 {
       hops += 1
       // The first member of each part receives the push, and the rest are one hop further away.
-      arc = (arc + configuration.pushFanout - 1) / configuration.pushFanout - 1
+      arc = (arc + fanout - 1) / fanout - 1
     }
     return hops
   }

@@ -18,6 +18,8 @@ package struct WriteLoad: Sendable {
   package var thinMembers: Range<Int> = 0..<0
   /// The bytes that a thin link carries in a second and direction.
   package var bandwidth: Int = 125_000
+  /// The bytes that the last member broadcasts in a second, in messages of 1,000 bytes.
+  package var broadcastBytes: Int = 0
   package var conditions: NetworkConditions = NetworkConditions()
   package var configuration: GossipConfiguration = GossipConfiguration()
 
@@ -75,6 +77,12 @@ package struct WriteLoad: Sendable {
     simulation.eventHandler = { recorder.observe($0) }
     let before = simulation.nodeIndices.map(simulation.traffic(of:))
     let (start, writerCount) = (simulation.now, writerCount ?? size)
+    for sent in stride(from: 0, to: broadcastBytes * seconds, by: 1_000) {
+      simulation.schedule(at: start + .seconds(sent) / broadcastBytes) { [size] simulation in
+        let payload = [UInt8](repeating: 0, count: 1_000)
+        simulation.mutate(size - 1) { try? $0.broadcast(payload, on: "load", now: $1) }
+      }
+    }
     for index in 0..<writerCount * rate * seconds {
       let (writer, number) = (index % writerCount, index / writerCount)
       var value = [UInt8](repeating: 0, count: valueSize)

@@ -6,7 +6,7 @@ package struct WriteTrial {
   private enum CostCheck: Guarantee {
     static var name: String { "cost" }
     static var guarantee: String {
-      "changes share packets, reach each member about once, and load no member far above the rest"
+      "changes share packets, reach each member about twice, and load no member far above the rest"
     }
   }
 
@@ -86,7 +86,7 @@ package struct WriteTrial {
       try require(delay <= delayLimit, DelayCheck.self, "a write took \(delay) ms")
       // A section adds about 25 bytes to its entry.
       let bytes = (load.writerCount ?? load.size) * load.rate * (load.valueSize + 30)
-      let isCheap = report.packets <= 160 + bytes / 400 && report.bytes <= 25_000 + bytes * 7 / 4
+      let isCheap = report.packets <= 300 + bytes / 250 && report.bytes <= 40_000 + bytes * 3
       let cost = "\(report.packets) packets and \(report.bytes) bytes a second"
       try require(isCheap, CostCheck.self, "each node sent \(cost)")
       let isFair = report.busiestNodeBytes <= 200_000 + 4 * report.bytes

@@ -107,6 +107,9 @@ extension LocalNode {
   @inline(__always)
   var endpoint: Endpoint { members.endpoint(inSlot: slot) }
 
+  /// The version of this node's latest change.
+  var ownVersion: Version { members.state(slot).version }
+
   /// Whether the node has given up its name, and no longer sends or handles anything.
   @inline(__always)
   var isSuperseded: Bool {

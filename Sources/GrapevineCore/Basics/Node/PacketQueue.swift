@@ -70,11 +70,6 @@ package struct PacketQueue: Sendable {
     if quota?.endpoint == item.endpoint { quota?.size += item.end - item.start }
   }
 
-  /// Sets bits in a byte of a packet that is still queued.
-  package mutating func setBits(_ bits: UInt8, at offset: Int) {
-    bytes[offset] |= bits
-  }
-
   /// Dequeues the oldest packet into `buffer`, and returns its destination.
   package mutating func next(into buffer: inout [UInt8]) -> Endpoint? {
     guard head < items.count else { return nil }

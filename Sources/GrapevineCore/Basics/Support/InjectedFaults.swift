@@ -14,8 +14,6 @@ package struct InjectedFaults: Sendable {
     case eagerStream = "eager-stream"
     /// A stream sends a whole snapshot although the missing entries would be enough.
     case eagerSnapshot = "eager-snapshot"
-    /// A delta lists members in random order.
-    case randomRotation = "jumpy-rotation"
     /// A digest is limited to a few fingerprints.
     case coarseDigest = "coarse-digest"
     /// A digest gets no reply.
@@ -44,7 +42,7 @@ package struct InjectedFaults: Sendable {
     /// The site fires once in this many calls on average; more disruptive sites fire less often.
     package var rarity: UInt64 {
       switch self {
-      case .shortShares, .randomRotation, .coarseDigest, .eagerSnapshot, .repeatedVersionRequest,
+      case .shortShares, .coarseDigest, .eagerSnapshot, .repeatedVersionRequest,
         .needlessChallenge, .eagerCatchUp:
         4
       case .singlePacket, .eagerStream, .ignoredDigest, .prunedPush, .busyListener, .staleRings,

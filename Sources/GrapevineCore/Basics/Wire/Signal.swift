@@ -16,11 +16,13 @@ package enum Signal: Sendable, Hashable {
   case answer(SequenceNumber, packetCount: UInt8)
   /// The member's reserved entries after the version `base`; see ``Previews``.
   case preview(base: Version, entries: Range<Int>)
+  /// The versions that the sender holds of further members; see ``Hint``.
+  case hints(Range<Int>)
 
   /// The size of a section that holds only a turn.
   static let turnSectionSize: Int = Section.overhead + 4
 
-  /// Writes the field, with its tag; the content of a piece or preview is taken from `source`.
+  /// Writes the field, with its tag; content that is given as a range is taken from `source`.
   package func write(from source: [UInt8] = [], to bytes: inout [UInt8]) {
     let field: Int
     switch self {
@@ -44,6 +46,9 @@ package enum Signal: Sendable, Hashable {
       field = Section.begin(tag: Section.Tag.preview, in: &bytes)
       bytes.appendVarint(base)
       bytes += source[entries]
+    case .hints(let content):
+      field = Section.begin(tag: Section.Tag.hints, in: &bytes)
+      bytes += source[content]
     }
     Section.end(field, in: &bytes)
   }
@@ -82,6 +87,11 @@ package enum Signal: Sendable, Hashable {
       while !reader.isAtEnd { last = try EntryHeader.read(bytes, &reader, after: last).version }
       return .preview(base: base, entries: entries)
     }
+    guard tag != Section.Tag.hints else {
+      let content = reader.offset..<reader.end
+      while !reader.isAtEnd { _ = try Hint.read(bytes, &reader) }
+      return .hints(content)
+    }
     let number = UInt32(truncatingIfNeeded: try reader.fixed(bytes, size: 4))
     let signal: Signal =
       switch tag {
@@ -118,12 +128,17 @@ package struct Piece: Sendable, Hashable {
   static func cut(_ section: [UInt8], of key: MemberKey, at version: Version, size: Int)
     -> [[UInt8]]
   {
-    let hash = XXH64.hash(section)
-    return stride(from: 0, to: section.count, by: size - overhead).map { offset in
-      let content = offset..<min(offset + size - overhead, section.count)
-      let piece = Piece(hash: hash, totalSize: section.count, offset: offset, content: content)
+    Piece(hash: XXH64.hash(section), totalSize: section.count, offset: 0, content: section.indices)
+      .cut(from: section, of: key, at: version, size: size)
+  }
+
+  /// Cuts this piece into smaller ones; its content is taken from `source`.
+  func cut(from source: [UInt8], of key: MemberKey, at version: Version, size: Int) -> [[UInt8]] {
+    stride(from: 0, to: content.count, by: size - Self.overhead).map { start in
+      let part = content.dropFirst(start).prefix(size - Self.overhead)
+      let piece = Piece(hash: hash, totalSize: totalSize, offset: offset + start, content: part)
       var bytes: [UInt8] = []
-      Signal.piece(piece).writeSection(of: key, pointingTo: version, from: section, to: &bytes)
+      Signal.piece(piece).writeSection(of: key, pointingTo: version, from: source, to: &bytes)
       return bytes
     }
   }

@@ -7,8 +7,6 @@ struct AntiEntropy: Sendable {
   var exchanges = ExchangeTable()
   /// The exchanges in progress on streams that have completed the handshake.
   var syncs: [StreamSync] = []
-  /// The round-robin cursor that decides which member comes first in the next delta.
-  var roundRobinCursor = MemberKey.lowest
   /// When to check whether a waiting stream may download.
   var turnDueAt: Instant = .never
   var earlySections: EarlySections = EarlySections()
@@ -77,6 +75,7 @@ extension AntiEntropy {
   struct DigestResult {
     /// The version of this node's state that the peer has, if the digest shows it.
     var confirmedVersion: Version?
+    var isPull: Bool = false
     /// Whether the peer has pulled more than fits in the answer.
     var hasBacklog: Bool = false
     /// A member that this node has to request from the peer again, with the same entry as before.
@@ -92,7 +91,7 @@ extension AntiEntropy {
     _ start: WireReader,
     from peer: MemberKey,
     at source: Endpoint,
-    _ conditions: PullAnswers.Conditions,
+    _ links: Links,
     _ node: inout LocalNode
   ) -> DigestResult {
     guard !node.injectedFaults.fires(at: .ignoredDigest) else { return DigestResult() }
@@ -105,11 +104,11 @@ extension AntiEntropy {
     Self.compare(bytes, start, &diff, &node)
     // An unknown address has a quota, and so gets the ordinary answer.
     if let pull = diff.pull, node.outbox.packets.remainingQuota(for: source) == .max {
-      let isCut = answers.answer(pull, diff, conditions, from: peer, at: source, &node)
-      return DigestResult(confirmedVersion: diff.confirmedVersion, hasBacklog: isCut)
+      let isCut = answers.answer(pull, diff, links, from: peer, at: source, &node)
+      return DigestResult(confirmedVersion: diff.confirmedVersion, isPull: true, hasBacklog: isCut)
     }
     let stalled = exchanges.find(peer)?.requested.flatMap { diff.wanted.contains($0) ? $0 : nil }
-    reply(to: diff, from: peer, at: source, isPaced: conditions.isPaced, &node)
+    reply(to: diff, from: peer, at: source, links, &node)
     return DigestResult(confirmedVersion: diff.confirmedVersion, stalled: stalled)
   }
 
@@ -117,7 +116,7 @@ extension AntiEntropy {
     to diff: DigestDiff,
     from peer: MemberKey,
     at source: Endpoint,
-    isPaced: Bool,
+    _ links: Links,
     _ node: inout LocalNode
   ) {
     // Reserve one packet of the burst for the reply digest, one for tombstones, and one to ping a
@@ -128,14 +127,7 @@ extension AntiEntropy {
     let packetBudget = max(0, node.configuration.burst - reserved)
     let hasSent =
       packetBudget > 0
-      && sendDeltas(
-        diff,
-        to: source,
-        count: isPaced ? 1 : max(1, packetBudget - 1),
-        isPaced: isPaced,
-        reserving: diff.sizeEstimate,
-        &node
-      )
+      && answers.answer(diff, count: max(1, packetBudget - 1), links, from: peer, at: source, &node)
     let shouldPing =
       !replaced.isEmpty && (node.configuration.burst > 1 || node.random.chance(1, outOf: 2))
     if !diff.tombstones.isEmpty, node.configuration.burst > 1 || !shouldPing {
@@ -145,7 +137,7 @@ extension AntiEntropy {
       node.pingExpired(replaced[node.random.index(replaced.count)], by: peer, at: source)
     }
     let (isStuck, isRefused) = exchanges.update(peer) { exchange in
-      exchange.recordDigest(diff, isPaced: isPaced, &node)
+      exchange.recordDigest(diff, isPaced: !links.areFree, &node)
       return (exchange.isStuck(node), exchange.isRefused)
     }
     // Also open a stream if the peer refuses this node, because only a stream carries the reason.
@@ -160,8 +152,7 @@ extension AntiEntropy {
       }
     } else if !hasSent, diff.tombstones.isEmpty, diff.coversRange {
       // The difference was a push on its way. Without an answer, the peer would suspect the path.
-      let offset = Self.appendDelta(to: source, &node) { _, _ in }
-      if let offset { node.outbox.packets.setBits(Delta.Flags.final.rawValue, at: offset) }
+      PullAnswers.send([[]], flags: [], to: source, &node)
     }
   }
 }
@@ -177,22 +168,20 @@ extension AntiEntropy {
     var answer: (sequence: SequenceNumber, packetCount: Int)?
     /// Whether the packet contained anything new.
     var hasProgress = false
+    var hasEntries: Bool = false
     /// How much has arrived of the large entry to which the packet belongs.
     var prefix: PieceAssembly.Prefix?
-    /// The members for which the sender has further updates.
-    var behind: [MemberKey] = []
     /// The members that the sender considers live, but that have a member tombstone here.
     var tombstones: [MemberKey] = []
   }
 
   /// Continues the exchange after a delta packet; only the last packet of a burst is answered.
-  ///
-  /// If `isPaced`, pulls ask for the rest instead.
   mutating func continueExchange(
     after result: DeltaResult,
     from peer: MemberKey,
     at source: Endpoint,
-    isPaced: Bool,
+    mayStream: Bool,
+    mayAsk: Bool,
     _ node: inout LocalNode
   ) {
     let flags = result.flags
@@ -200,16 +189,17 @@ extension AntiEntropy {
       Self.sendTombstonesAndPings(result.tombstones, to: source, peer: peer, &node)
     }
     guard !node.isSuperseded else { return }
-    let mustWait = isPaced || !result.tombstones.isEmpty && node.configuration.burst == 1
-    let wanted = exchanges.update(peer) { $0.recordDelta(result, isFinal: flags.contains(.final)) }
+    exchanges.update(peer) { exchange in
+      exchange.unansweredCount = 0
+      if result.hasProgress { exchange.noProgressCount = 0 }
+    }
     guard flags.contains(.final) else { return }
-    // The answer to a pull asks for a stream only if it must, or if both links are free.
-    if flags.contains(.stream), result.answer != nil || !isPaced {
+    if flags.contains(.stream), mayStream {
       requestSync(with: peer, at: source, for: .download, &node)
-    } else if result.hasProgress, flags.contains(.more), !mustWait {
+    } else if flags.contains(.more), mayAsk, result.hasProgress,
+      result.tombstones.isEmpty || node.configuration.burst > 1
+    {
       Self.sendDigest(to: source, &node)
-    } else if !wanted.isEmpty, !mustWait {
-      Self.pull(wanted, from: source, &node)
     }
   }
 }
@@ -233,27 +223,5 @@ extension Exchange {
     } else if diff.confirmedVersion != nil {
       introductionCount = 0
     }
-  }
-
-  /// Records the result of a delta packet.
-  ///
-  /// Returns the members to request if the packet is the last of its burst.
-  fileprivate mutating func recordDelta(
-    _ result: AntiEntropy.DeltaResult,
-    isFinal: Bool
-  ) -> [MemberKey] {
-    unansweredCount = 0
-    hasProgress = hasProgress || result.hasProgress
-    for key in result.behind where !behind.contains(key) {
-      if behind.count < Self.behindLimit { behind.append(key) }
-    }
-    guard isFinal else { return [] }
-    defer {
-      behind = []
-      hasProgress = false
-    }
-    guard hasProgress else { return [] }
-    noProgressCount = 0
-    return behind
   }
 }

@@ -33,6 +33,11 @@ extension VersionedState {
   package func deltaKind(for replica: Progress) -> DeltaKind {
     DeltaKind.decide(own: progress, isWhole: isWhole, replica: replica)
   }
+
+  /// Returns whether this state has newer entries that a replica can apply without a snapshot.
+  func continues(_ replica: Progress) -> Bool {
+    version > replica.version && deltaKind(for: replica) == .incremental
+  }
 }
 
 /// A replica's decision about a section that it received.

@@ -48,9 +48,8 @@ package struct DigestDiff: Sendable {
   var sizeEstimate: Int {
     guard !isEmpty else { return 0 }
     let fingerprintsSize = ranges.isEmpty ? 0 : MemberTable.fanout * DigestRange.maximumSize
-    return wanted.reduce(PacketHeader.size + DigestRange.maximumSize + fingerprintsSize) {
-      $0 + $1.size
-    }
+    let requestsSize = max(DigestEntry.maximumSize, wanted.reduce(0) { $0 + $1.size })
+    return PacketHeader.size + DigestRange.maximumSize + fingerprintsSize + requestsSize
   }
 
   /// Appends as much of the reply digest as fits; the next exchange covers the rest.

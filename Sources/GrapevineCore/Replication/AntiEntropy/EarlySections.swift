@@ -38,6 +38,11 @@ package struct EarlySections: Sendable {
     of key: MemberKey,
     now: Instant
   ) {
+    // Each lane brings a copy.
+    let isKnown = items.contains {
+      $0.key == key && $0.state.base == state.base && $0.bytes.count == state.entries.count
+    }
+    guard !isKnown else { return }
     var moved = state
     moved.entries = 0..<state.entries.count
     items.append(Item(key: key, arrivedAt: now, state: moved, bytes: copy(bytes, state.entries)))

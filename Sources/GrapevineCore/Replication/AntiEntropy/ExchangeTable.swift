@@ -1,10 +1,6 @@
 /// Tracks anti-entropy with one peer, in order to detect stalls and pace fallback streams.
 package struct Exchange: Sendable {
   package let peer: MemberKey
-  /// The members for which the peer has more updates than it has sent so far.
-  package var behind: [MemberKey] = []
-  /// Whether the current burst contained anything new.
-  package var hasProgress = false
   /// The number of consecutive requests to the peer that returned nothing new.
   package var noProgressCount = 0
   /// One of the members in the last request, as this node held it then.
@@ -44,8 +40,6 @@ package struct Exchange: Sendable {
   /// Whether the next stream goes to the source address of the peer's packet.
   package var usesSourceAddress = false
 
-  package static let behindLimit = 64
-
   init(peer: MemberKey) { self.peer = peer }
 
   /// The maximum back-off between streams that deliver nothing new.
@@ -63,10 +57,13 @@ package struct Exchange: Sendable {
     streamAllowedAt = max(streamAllowedAt, min(next, now.advanced(by: Self.streamBackoffLimit)))
   }
 
+  /// Allows the next stream at once, unless this node has refused state.
+  mutating func endBackoff() {
+    streamAllowedAt = streamAllowedAt - exchange(&streamBackoff, with: .zero)
+  }
+
   /// Resets the exchange, because both nodes have the same state.
   package mutating func reset() {
-    behind = []
-    hasProgress = false
     noProgressCount = 0
     unansweredCount = 0
     introductionCount = 0

@@ -4,10 +4,6 @@ package struct PendingSection: Sendable, Hashable {
   package var replica: Progress
   package var needsIdentity: Bool
   package var needsStatus: Bool
-  /// Whether the peer already knew the member when this value was created.
-  let isKnownToPeer: Bool
-  /// The number of entries after which a stream turns to the next member.
-  var entryBudget: UInt32 = 0
   /// The number of entries written so far.
   package var sentCount = 0
 
@@ -21,8 +17,9 @@ package struct PendingSection: Sendable, Hashable {
     self.replica = replica
     self.needsIdentity = needsIdentity
     self.needsStatus = needsStatus
-    isKnownToPeer = !needsIdentity
   }
+
+  var isAboutMembership: Bool { needsIdentity || needsStatus }
 
   /// Returns the full section for a member that the peer doesn't know.
   package static func newMember(_ key: MemberKey) -> PendingSection {

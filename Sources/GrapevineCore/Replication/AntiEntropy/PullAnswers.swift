@@ -1,66 +1,143 @@
-/// Answers pulls, within the window that the peer has named.
-package struct PullAnswers: Sendable {
-  /// What the links allow an answer.
-  struct Conditions {
-    /// Whether the link of either node may be full.
-    var isPaced: Bool
-    /// Whether this node's link may be full, so that a second stream would only slow the first.
-    var isScarce: Bool
-  }
-
-  /// A large entry that a peer fetches in several answers, even if it is overwritten meanwhile.
-  private struct Transfer {
-    let peer: MemberKey
-    let key: MemberKey
-    let pieces: [[UInt8]]
-    var usedAt: Instant
-  }
-
-  private var transfers: [Transfer] = []
+/// Sends a peer what its pull or its digest shows that it lacks.
+struct PullAnswers: Sendable {
+  var transfers: Transfers = Transfers()
+  /// This node's state as its upload sends it; newer entries would make a peer skip its last keys.
+  var uploaded: MemberRecord?
   /// The time until which the last stream that this node has offered may still be opened.
-  private var streamExpectedUntil: Instant = .zero
+  var streamExpectedUntil: Instant = .zero
 
-  /// The maximum number of transfers; a further one replaces the oldest.
-  package static var transferLimit: Int { 64 }
   /// The least share of an answer that a member gets in its turn, in bytes.
   ///
   /// Smaller shares would fill the answer with the headers of sections.
   private static var minimumShare: Int { 512 }
+  /// The number of sections that don't fit, after which an answer counts as full.
+  private static var missLimit: Int { 8 }
 
-  var transferCount: Int { transfers.count }
-
-  /// Sends what the peer lacks, and returns whether some of it didn't fit.
+  /// Answers a pull within its window, and returns whether something didn't fit.
   ///
   /// The answer has at least one packet, so that the peer can ask again.
   mutating func answer(
     _ pull: PullRequest,
     _ diff: DigestDiff,
-    _ conditions: Conditions,
+    _ links: Links,
     from peer: MemberKey,
     at target: Endpoint,
     _ node: inout LocalNode
   ) -> Bool {
-    var (packets, flags) =
-      resume(pull, diff, for: peer, node) ?? pack(pull, diff, conditions, for: peer, &node)
-    if packets.isEmpty { packets = [[]] }
-    if flags.contains(.stream), conditions.isScarce, !reserveStream(node) { flags.remove(.stream) }
-    flags.insert(.final)
-    let end = Signal.answer(pull.sequence, packetCount: UInt8(packets.count))
-    for (index, packet) in packets.enumerated() {
-      let isLast = index == packets.count - 1
-      node.metrics.deltasOut += 1
-      node.send(.delta, to: target) { [key = node.key] bytes in
-        bytes.append(isLast ? flags.rawValue : 0)
-        bytes += packet
-        if isLast { end.writeSection(of: key, to: &bytes) }
-      }
+    // This size leaves room for the end of the answer.
+    let (size, isPaced) = (Collector.capacity(node), pull.isPaced || !links.areFree)
+    let limit = min(node.configuration.burst, max(1, pull.window / PullRequest.answersPerWindow))
+    let isResumed = diff.missing.first.flatMap { transfers.state(for: $0, of: peer) } != nil
+    var packer = SectionPacker(size: size, packetLimit: limit, pieceLimit: PullRequest.windowLimit)
+    // A stream is faster for much data, but fills the queue of a link that is already full.
+    var flags: Delta.Flags =
+      isPaced || !Self.needsStream(diff, node)
+      ? pack(diff.missing, into: &packer, for: peer, &node) : .stream
+    let rest = packer.packets.dropFirst(
+      isResumed ? (pull.offset ?? 0) / (size - Piece.overhead) : 0
+    )
+    var packets = rest.isEmpty ? [[]] : Array(rest)
+    let isFree = links.areFree && (!pull.isPaced || pull.window == PullRequest.windowLimit)
+    if !isFree, pull.offset != nil, packets.count > limit {
+      packets.removeLast(packets.count - limit)
+      flags.insert(.more)
     }
+    if flags.contains(.stream), links.own != .free, !reserveStream(node) { flags.remove(.stream) }
+    Signal.answer(pull.sequence, packetCount: UInt8(packets.count))
+      .writeSection(of: node.key, to: &packets[packets.count - 1])
+    Self.send(packets, flags: flags, to: target, &node)
     return flags.contains(.more)
   }
 
-  /// Forgets the peers that haven't pulled since `time`.
-  mutating func expire(before time: Instant) {
-    if transfers.capacity > 0 { transfers = transfers.filter { $0.usedAt >= time } }
+  /// Answers the digest of an exchange in at most `count` packets, and returns whether it sent any.
+  mutating func answer(
+    _ diff: DigestDiff,
+    count: Int,
+    _ links: Links,
+    from peer: MemberKey,
+    at target: Endpoint,
+    _ node: inout LocalNode
+  ) -> Bool {
+    // A detached peer pulls all entries anyway, and newer ones would make its transfers skip keys.
+    let missing = links.isPeerFull ? diff.missing.filter(\.isAboutMembership) : diff.missing
+    guard !missing.isEmpty else { return false }
+    // An unknown address has a quota, of which the reply digest gets up to half.
+    var quota = node.outbox.packets.remainingQuota(for: target)
+    quota -= min(diff.sizeEstimate, quota / 2)
+    let needsStream = Self.needsStream(diff, node) || node.injectedFaults.fires(at: .eagerStream)
+    let isShort = needsStream || !links.areFree || node.injectedFaults.fires(at: .singlePacket)
+    let limit = isShort ? 1 : max(1, min(count, quota / node.configuration.maximumPacketSize))
+    // Only a pull shows that the peer knows pieces.
+    var packer = SectionPacker(size: Self.room(within: quota, node), packetLimit: limit)
+    var flags = pack(missing, into: &packer, for: peer, &node)
+    if needsStream { flags.insert(.stream) }
+    if diff.omittedCount > 0 { flags.insert(.more) }
+    if !links.areFree { flags = [] }
+    guard !packer.packets.isEmpty || flags.contains(.stream) else { return false }
+    Self.send(packer.packets.isEmpty ? [[]] : packer.packets, flags: flags, to: target, &node)
+    return true
+  }
+
+  /// Returns the room for sections in a delta of at most `quota` bytes.
+  static func room(within quota: Int, _ node: borrowing LocalNode) -> Int {
+    let room = min(node.configuration.maximumPacketSize, quota) - PacketHeader.size - 1
+    return Mutation.overfillPackets.isEnabled ? room + 8 : room
+  }
+
+  /// Sends a burst of deltas, of which the last has the flags.
+  static func send(
+    _ packets: [[UInt8]],
+    flags: Delta.Flags,
+    to target: Endpoint,
+    _ node: inout LocalNode
+  ) {
+    for (index, packet) in packets.enumerated() {
+      let start = node.send(.delta, to: target) { bytes in
+        bytes.append(index == packets.count - 1 ? flags.union(.final).rawValue : 0)
+        bytes += packet
+      }
+      if start != nil { node.metrics.deltasOut += 1 }
+    }
+  }
+
+  /// Fills an answer, in which the members take turns, and returns its flags.
+  private mutating func pack(
+    _ missing: [PendingSection],
+    into packer: inout SectionPacker,
+    for peer: MemberKey,
+    _ node: inout LocalNode
+  ) -> Delta.Flags {
+    var others = missing.filter { !$0.isAboutMembership }
+    node.random.shuffle(&others)
+    // Statuses come first. One change precedes the new members, which a full peer would refuse.
+    var queue = missing.filter { $0.needsStatus && !$0.needsIdentity } + others.prefix(1)
+    queue += missing.filter(\.needsIdentity) + others.dropFirst()
+    var share = max(Self.minimumShare, packer.capacity / max(1, queue.count))
+    if node.injectedFaults.fires(at: .shortShares) { share = 64 }
+    var (flags, index, missCount): (Delta.Flags, Int, Int) = ([], 0, 0)
+    while index < queue.count, missCount < Self.missLimit, !packer.isOverfull {
+      var item = queue[index]
+      index += 1
+      guard let slot = node.members.slot(of: item.key) else { continue }
+      var record = node.members[slot]
+      if let uploaded, uploaded.key == item.key, uploaded.state.continues(item.replica) {
+        record.state = uploaded.state
+      }
+      record.state = transfers.state(for: item, of: peer) ?? record.state
+      let start = packer.packets.count
+      let outcome = packer.add(&item, of: record, share: share, now: node.clock)
+      node.metrics.entriesOut += exchange(&item.sentCount, with: 0)
+      if outcome == .partial || packer.packets.count > start + 1, node.members.contains(peer) {
+        transfers.keep(record, for: peer, node)
+      }
+      switch outcome {
+      case .complete: break
+      case .partial: queue.append(item)
+      case .bufferFull: missCount += 1
+      case .needsStream: flags.insert(.stream)
+      }
+    }
+    return index < queue.count || missCount > 0 ? flags.union(.more) : flags
   }
 
   /// Returns whether no other stream is being served.
@@ -74,70 +151,33 @@ package struct PullAnswers: Sendable {
     return true
   }
 
-  /// Returns the next pieces of a transfer, if the pull continues one.
-  private mutating func resume(
-    _ pull: PullRequest,
-    _ diff: DigestDiff,
-    for peer: MemberKey,
-    _ node: borrowing LocalNode
-  ) -> ([[UInt8]], Delta.Flags)? {
-    guard let offset = pull.offset, offset > 0,
-      let index = transfers.firstIndex(where: {
-        $0.peer == peer && $0.key == diff.missing.first?.key
-      })
-    else { return nil }
-    transfers[index].usedAt = node.clock
-    let start = offset / (Collector.capacity(node) - Piece.overhead)
-    return (Array(transfers[index].pieces.dropFirst(start).prefix(pull.packetLimit(node))), .more)
-  }
-
-  /// Returns the packets of a new answer, in which the members take turns.
-  private mutating func pack(
-    _ pull: PullRequest,
-    _ diff: DigestDiff,
-    _ conditions: Conditions,
-    for peer: MemberKey,
-    _ node: inout LocalNode
-  ) -> ([[UInt8]], Delta.Flags) {
-    let isPaced = conditions.isPaced || pull.isPaced
-    // A stream is faster for much data, but fills the queue of a link that is already full.
-    guard isPaced || !AntiEntropy.needsStream(diff, node) else { return ([], .stream) }
-    // This size leaves room for the end of the answer.
-    let (size, limit) = (Collector.capacity(node), pull.packetLimit(node))
-    var packer = SectionPacker(size: size, packetLimit: limit, pieceLimit: PullRequest.windowLimit)
-    var queue: [PendingSection] = diff.missing
-    node.random.shuffle(&queue)
-    let share = max(Self.minimumShare, limit * size / max(1, queue.count))
-    var (flags, index): (Delta.Flags, Int) = ([], 0)
-    while index < queue.count, packer.packets.count <= limit {
-      var item = queue[index]
-      index += 1
+  /// Returns whether the peer needs a snapshot, or lacks more than `streamThreshold` bytes.
+  ///
+  /// For members that `diff` omits, the estimate uses the average size of the new members that
+  /// `diff` does list. If the estimate is wrong, a later exchange delivers the rest.
+  private static func needsStream(_ diff: DigestDiff, _ node: LocalNode) -> Bool {
+    let limit = node.configuration.streamThreshold
+    var size = 0
+    var newMemberSize = 0
+    var newMemberCount = 0
+    for item in diff.missing {
       guard let slot = node.members.slot(of: item.key) else { continue }
-      let start = packer.packets.count
-      let outcome = packer.add(&item, of: node.members[slot], share: share, now: node.clock)
-      node.metrics.entriesOut += exchange(&item.sentCount, with: 0)
-      if packer.packets.count > start + 1 {
-        transfers.removeAll { $0.peer == peer && $0.key == item.key }
-        if transfers.count == Self.transferLimit { transfers.removeFirst() }
-        let pieces = Array(packer.packets[start...])
-        transfers.append(Transfer(peer: peer, key: item.key, pieces: pieces, usedAt: node.clock))
+      let state = node.members.state(slot)
+      switch state.deltaKind(for: item.replica) {
+      case .nothing: continue
+      case .snapshot: return true
+      case .incremental: break
       }
-      switch outcome {
-      case .complete: break
-      case .partial: queue.append(item)
-      case .bufferFull: flags.insert(.more)
-      case .needsStream: flags.insert(.stream)
+      let before = size
+      state.forEach(after: item.replica.version) { entry in
+        size += entry.size + 6
+        return size <= limit
       }
+      guard size <= limit else { return true }
+      guard item.needsIdentity else { continue }
+      newMemberCount += 1
+      newMemberSize += size - before
     }
-    let packets = packer.packets.prefix(isPaced && pull.offset != nil ? limit : .max)
-    if index < queue.count || packets.count < packer.packets.count { flags.insert(.more) }
-    return (Array(packets), flags)
-  }
-}
-
-extension PullRequest {
-  /// Returns the number of packets in an answer.
-  fileprivate func packetLimit(_ node: borrowing LocalNode) -> Int {
-    min(node.configuration.burst, max(1, window / Self.answersPerWindow))
+    return size + newMemberSize * diff.omittedCount / max(newMemberCount, 1) > limit
   }
 }

@@ -8,11 +8,15 @@ struct SectionPacker {
   /// The number of packets that the pieces of an entry may fill, together with earlier packets.
   private let pieceLimit: Int
 
-  init(size: Int, packetLimit: Int, pieceLimit: Int) {
+  init(size: Int, packetLimit: Int, pieceLimit: Int = 0) {
     self.size = size
     self.packetLimit = packetLimit
     self.pieceLimit = pieceLimit
   }
+
+  var capacity: Int { size * packetLimit }
+  /// Whether the pieces of an entry have gone beyond the limit on packets.
+  var isOverfull: Bool { packets.count > packetLimit }
 
   /// Adds one section with at least one entry and about `share` bytes, and advances `pending`.
   mutating func add(
@@ -36,16 +40,35 @@ struct SectionPacker {
     return outcome == .bufferFull ? addPieces(&pending, of: record, now: now) : outcome
   }
 
-  /// Adds as many of this node's changes as fit, and returns the version that they reach.
-  mutating func addOwnChanges(since base: Version, _ node: borrowing LocalNode)
+  /// Adds as many of a member's changes as fit, and returns the version that they reach.
+  mutating func addChanges(of record: MemberRecord, since base: Version, now: Instant)
     -> (outcome: SectionOutcome, version: Version)
   {
-    let record = node.members[node.slot]
     let replica = Progress(version: base, compacted: record.state.compacted)
-    var pending = PendingSection(key: node.key, replica: replica)
+    var pending = PendingSection(key: record.key, replica: replica)
     var outcome = SectionOutcome.partial
-    while outcome == .partial { outcome = add(&pending, of: record, share: size, now: node.clock) }
+    while outcome == .partial { outcome = add(&pending, of: record, share: size, now: now) }
     return (outcome, pending.replica.version)
+  }
+
+  /// Spreads the validated sections of a larger packet over packets of `size` bytes.
+  static func repack(_ sections: [UInt8], size: Int) -> [[UInt8]] {
+    var (reader, packets): (WireReader, [[UInt8]]) = (WireReader(sections.indices), [])
+    while !reader.isAtEnd, case let start = reader.offset,
+      let section = try? Section.readValidated(sections.span, &reader)
+    {
+      let (bytes, version) = (Array(sections[start..<reader.offset]), section.state?.end ?? 0)
+      if let last = packets.indices.last, packets[last].count + bytes.count <= size {
+        packets[last] += bytes
+      } else if bytes.count <= size {
+        packets.append(bytes)
+      } else if case .piece(let piece) = section.signal {
+        packets += piece.cut(from: sections, of: section.key, at: version, size: size)
+      } else {
+        packets += Piece.cut(bytes, of: section.key, at: version, size: size)
+      }
+    }
+    return packets
   }
 
   private mutating func addPieces(
@@ -53,6 +76,7 @@ struct SectionPacker {
     of record: MemberRecord,
     now: Instant
   ) -> SectionOutcome {
+    guard pieceLimit > 0 else { return .needsStream }
     var (rest, section): (PendingSection, [UInt8]) = (pending, [])
     let outcome = record.write(
       &rest,

@@ -45,10 +45,10 @@ extension StreamSync {
       if var writer = snapshot {
         let isDone = writer.write(to: &payload, size: limit - payload.count - 1_024)
         snapshot = isDone ? nil : writer
-        if isDone { pending[pendingIndex].replica = writer.progress }
+        if isDone { (pending[current.index].replica, current.state) = (writer.progress, nil) }
         continue
       }
-      guard pendingIndex < pending.count,
+      guard current.index < pending.count,
         writeNextSection(to: &payload, limit: limit, &node)
       else { break }
     }
@@ -61,7 +61,7 @@ extension StreamSync {
     limit: Int,
     _ node: inout LocalNode
   ) -> Bool {
-    let position = pendingIndex
+    let position = current.index
     var item = pending[position]
     guard let slot = node.members.slot(of: item.key),
       !(item.needsIdentity && node.members.writeIfPacked(slot, key: item.key, to: &payload))
@@ -78,12 +78,9 @@ extension StreamSync {
       return true
     }
     let sentBefore = item.sentCount
-    if sentBefore == 0 {
-      let state = node.members.state(slot)
-      let lag = state.version - min(state.version, item.replica.version)
-      item.entryBudget = UInt32(clamping: 2 * min(state.entryCount, Int(clamping: lag)))
-    }
-    var outcome = node.members[slot].write(
+    var record = node.members[slot]
+    record.state = current.state ?? record.state
+    var outcome = record.write(
       &item,
       to: &payload,
       limit: limit,
@@ -94,7 +91,7 @@ extension StreamSync {
     let isStopped = outcome == .bufferFull || (outcome == .partial && item.sentCount == sentBefore)
     if isStopped, payload.count < 4_096 {
       // The next entry alone is larger than a frame, so its message spans several frames.
-      outcome = node.members[slot].write(
+      outcome = record.write(
         &item,
         to: &payload,
         limit: .max,
@@ -104,14 +101,9 @@ extension StreamSync {
       )
     }
     node.metrics.entriesOut += item.sentCount - sentBefore
-    // Don't chase a member that writes faster than the stream carries, while others wait.
-    if outcome == .partial, item.sentCount > item.entryBudget { outcome = .complete }
+    current.state = record.state
     if outcome == .needsStream {
-      snapshot = SnapshotWriter(
-        key: item.key,
-        state: node.members.state(slot),
-        replica: item.replica
-      )
+      snapshot = SnapshotWriter(key: item.key, state: record.state, replica: item.replica)
     } else if outcome == .complete {
       advancePending()
     }

@@ -14,7 +14,8 @@ struct StreamSync: Sendable {
   /// The key at which this node's digest resumes; nil once all of it is sent.
   var nextDigestKey: MemberKey? = .lowest
   var pending: [PendingSection] = []
-  var pendingIndex = 0
+  /// The current section, and its member's state when that section began; see ``Transfers``.
+  var current: (index: Int, state: VersionedState?) = (0, nil)
   /// Whether the peer lacks members, and not only their changes.
   var isJoin: Bool = false
   var snapshot: SnapshotWriter?
@@ -50,16 +51,16 @@ struct StreamSync: Sendable {
 
   /// Whether this side has queued its digest and its whole reply to the peer's digest.
   var hasQueuedAll: Bool {
-    nextDigestKey == nil && expectedDigestKey == nil && pendingIndex == pending.count
+    nextDigestKey == nil && expectedDigestKey == nil && current.index == pending.count
       && snapshot == nil
   }
 
   /// Advances to the next pending section.
   mutating func advancePending() {
-    pendingIndex += 1
-    guard pendingIndex == pending.count else { return }
+    current = (current.index + 1, nil)
+    guard current.index == pending.count else { return }
     pending = []
-    pendingIndex = 0
+    current.index = 0
   }
 
   /// Records the start of a snapshot; returns false if it is out of order or over the limit.

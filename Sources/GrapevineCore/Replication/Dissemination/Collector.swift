@@ -2,21 +2,25 @@ import GrapevineHashing
 
 /// Gathers the changes of many writers into one push, while it is this node's turn.
 ///
-/// Each shared push carries the number of the current turn, from which every node computes the
-/// collector. Nodes needn't agree: a second collector only costs packets.
+/// Each shared push carries the number of the current turn, from which every node computes one
+/// collector in each ``Lane``. Nodes needn't agree: a further collector only costs packets.
 struct Collector: Sendable {
   private(set) var turn: UInt32 = 0
   private(set) var dueAt: Instant = .never
-  /// When this node last sent or received a shared push.
-  private(set) var lastPushAt: Instant = .zero
   private var batch: [UInt8] = []
   /// The bytes that this node has pushed in the current turn.
   private var turnSize: Int = 0
+  private var turnStart: Instant = .zero
+  /// The hashes of the last submissions.
+  private var recent: [SequenceNumber] = []
 
   /// The longest time that a change waits for others.
   static var delay: TimeAmount { .milliseconds(20) }
   /// The number of full packets after which a collector passes the turn on.
-  private static var packetsPerTurn: Int { 2 }
+  private static var packetsPerTurn: Int { 4 }
+  private static var recentLimit: Int { 32 }
+  /// The number of members above which a small and a full packet are submitted twice.
+  private static var doublingSizes: (small: Int, full: Int) { (64, 16) }
 
   /// Returns the room for changes in a shared push, in bytes.
   static func capacity(_ node: borrowing LocalNode) -> Int {
@@ -29,89 +33,68 @@ struct Collector: Sendable {
     2 * sections.count > capacity(node)
   }
 
-  /// Returns the first member from a rank on that can collect, or this node if there is none.
-  private static func slot(
-    from rank: UInt64,
-    isSelfEligible: Bool = true,
+  /// Adopts a turn if it is later than the current one; the numbers wrap around.
+  mutating func adopt(_ other: UInt32, now: Instant) {
+    if Int32(bitPattern: other &- turn) > 0 { (turn, turnSize, turnStart) = (other, 0, now) }
+  }
+
+  /// Sends the body of a packet down each lane; if `isDirect`, one copy needs no collector.
+  ///
+  /// - Returns: Whether the change may wait at another member.
+  @discardableResult
+  mutating func submit(
+    _ sections: [UInt8],
+    isDirect: Bool = false,
     _ trees: Trees,
     _ node: inout LocalNode
-  ) -> Int {
-    let (count, own) = (node.members.liveCount, node.slot)
-    let start = Int(rank % UInt64(max(1, count)))
-    for step in 0..<count {
-      let slot = node.members.slot(atLiveRank: (start + step) % count)
-      if isSelfEligible || slot != own, trees.canCarry(slot, in: node.members) { return slot }
-    }
-    return own
-  }
-
-  private static func randomRank(_ node: inout LocalNode) -> UInt64 {
-    guard node.prefersContacts, let slot = node.randomLiveMember() else {
-      return node.random.next()
-    }
-    return UInt64(node.members.liveRank(atOrAbove: node.members.key(inSlot: slot)))
-  }
-
-  /// Adopts a turn if it is later than the current one; the numbers wrap around.
-  mutating func adopt(_ other: UInt32) {
-    if Int32(bitPattern: other &- turn) > 0 { (turn, turnSize) = (other, 0) }
-  }
-
-  mutating func recordPush(at now: Instant) { lastPushAt = now }
-
-  /// Hands the body of a packet to a collector, and returns whether that is another member.
-  @discardableResult
-  mutating func submit(_ sections: [UInt8], _ trees: Trees, _ node: inout LocalNode) -> Bool {
+  ) -> Bool {
+    // A collector that has failed doesn't pass the turn on.
+    if node.clock.since(turnStart) >= node.interval { passTurn(node) }
     // A full packet leaves any member at once. Random members share that load best.
     let isFull = Self.isFull(sections, node)
-    let rank = isFull ? Self.randomRank(&node) : mix64(UInt64(turn), 0)
-    let slot = Self.slot(from: rank, isSelfEligible: !isFull, trees, &node)
-    guard slot != node.slot else {
-      add(sections, trees, &node)
-      return false
+    let (rank, laneCount) = (isFull ? Self.randomRank(&node) : rank(node), trees.laneCount(node))
+    // A lost submission costs every member a copy, and a second one adds little to their packets.
+    let size = isFull ? Self.doublingSizes.full : Self.doublingSizes.small
+    let copyCount = laneCount > 1 && node.members.liveCount > size ? 2 : 1
+    var remoteCount: Int = 0
+    for index in (0..<laneCount).reversed() {
+      let lane = Lane(ofRank: rank + index, count: laneCount)
+      let slot = Self.slot(from: rank, in: lane, isSelfEligible: !isFull, trees, node)
+      if isDirect, index == laneCount - 1 {
+        trees.share(sections, turn: turn, in: lane, &node)
+      } else if slot == node.slot {
+        add(sections, trees, &node)
+      } else {
+        send(sections, count: copyCount, to: slot, &node)
+        remoteCount += 1
+      }
     }
-    let branch = Trees.Branch(slot: slot, arc: Arc(submittingTo: node.members.key(inSlot: slot)))
-    node.metrics.pushesOut += 1
-    // The submission names the next turn. A collector of an older release forwards it unchanged,
-    // and so passes the turn on.
-    let bytes = Self.marked(sections, turn &+ 1, by: node.key)
-    let count = trees.hasRandomLoss && !isFull ? trees.network.treeCount(node) : 1
-    for _ in 0..<count { Trees.send(bytes, to: branch, hops: 1, &node) }
-    return true
+    return remoteCount > 0 && !isDirect
   }
 
-  /// Adds sections to the next push, which leaves at once if the cluster has had none for a while.
+  /// Adds sections to the next push, unless they are a copy of recent ones.
   mutating func add(_ sections: [UInt8], _ trees: Trees, _ node: inout LocalNode) {
-    // The writer's packets are larger than this node's. It will push the change itself.
-    guard sections.count <= Self.capacity(node) else { return }
-    // Under packet loss, a writer sends several copies in a row.
-    guard batch.suffix(sections.count) != sections[...] else { return }
+    let number = Upload.number(of: sections)
+    guard !recent.contains(number) else { return }
+    if recent.count == Self.recentLimit { recent.removeFirst() }
+    recent.append(number)
     if batch.count + sections.count > Self.capacity(node) { flush(trees, &node) }
     batch += sections
-    dueAt = min(dueAt, lastPushAt.advanced(by: Self.delay))
-    let isFull = batch.count + sections.count > Self.capacity(node)
-    if isFull || dueAt <= node.clock { flush(trees, &node) }
+    dueAt = min(dueAt, node.clock.advanced(by: Self.delay))
+    if batch.count + sections.count > Self.capacity(node) { flush(trees, &node) }
   }
 
   mutating func flush(_ trees: Trees, _ node: inout LocalNode) {
     dueAt = .never
     guard !batch.isEmpty else { return }
     turnSize += batch.count
-    // Without UDP the turn stays, because every writer would have to connect to each collector.
-    if turnSize >= Self.packetsPerTurn * Self.capacity(node), !node.prefersContacts,
-      Self.slot(from: mix64(UInt64(turn), 0), trees, &node) == node.slot
+    let lane = trees.ownLane(node)
+    if turnSize >= Self.packetsPerTurn * Self.capacity(node),
+      Self.slot(from: rank(node), in: lane, trees, node) == node.slot
     {
-      adopt(turn &+ 1)
+      passTurn(node)
     }
-    share(exchange(&batch, with: []), trees, &node)
-  }
-
-  /// Pushes sections at once, to the members that aren't detached.
-  mutating func share(_ sections: [UInt8], _ trees: Trees, _ node: inout LocalNode) {
-    lastPushAt = node.clock
-    // In a steady stream, the next push reveals a gap. So one tree is enough without loss.
-    let count = trees.hasRandomLoss ? trees.network.treeCount(node) : 1
-    trees.start(Self.marked(sections, turn, by: node.key), count: count, isShared: true, &node)
+    trees.share(exchange(&batch, with: []), turn: turn, in: lane, &node)
   }
 
   /// Returns the sections behind the section that carries a turn.
@@ -121,6 +104,47 @@ struct Collector: Sendable {
     Signal.turn(turn).writeSection(of: key, to: &bytes)
     bytes += sections
     return bytes
+  }
+
+  private mutating func passTurn(_ node: borrowing LocalNode) {
+    // Without UDP the turn stays, because every writer would have to connect to each collector.
+    if !node.prefersContacts { adopt(turn &+ 1, now: node.clock) }
+  }
+
+  private func send(_ sections: [UInt8], count: Int, to slot: Int, _ node: inout LocalNode) {
+    let branch = Trees.Branch(slot: slot, arc: Arc(submittingTo: node.members.key(inSlot: slot)))
+    node.metrics.pushesOut += 1
+    // The submission names the next turn. A collector of an older release forwards it unchanged,
+    // and so passes the turn on.
+    let bytes = Self.marked(sections, turn &+ 1, by: node.key)
+    for _ in 0..<count { Trees.send(bytes, to: branch, hops: 1, &node) }
+  }
+
+  /// Returns the place on the circle from which the collectors of this turn follow.
+  private func rank(_ node: borrowing LocalNode) -> Int {
+    Int(mix64(UInt64(turn), 0) % UInt64(max(1, node.members.liveCount)))
+  }
+
+  private static func randomRank(_ node: inout LocalNode) -> Int {
+    let slot = node.randomLiveMember() ?? node.slot
+    return node.members.liveRank(atOrAbove: node.members.key(inSlot: slot))
+  }
+
+  /// Returns a lane's first member from a rank on that can collect, or this node if there is none.
+  private static func slot(
+    from rank: Int,
+    in lane: Lane,
+    isSelfEligible: Bool = true,
+    _ trees: Trees,
+    _ node: borrowing LocalNode
+  ) -> Int {
+    let (count, own) = (node.members.liveCount, node.slot)
+    for step in 0..<count {
+      let slot = node.members.slot(atLiveRank: (rank + step) % count)
+      guard isSelfEligible || slot != own, lane.contains(slot, in: node.members) else { continue }
+      if trees.canCarry(slot, in: node.members) { return slot }
+    }
+    return own
   }
 }
 

@@ -21,15 +21,26 @@ struct HeldOffers: Sendable {
 
   var count: Int { offers.count }
 
-  /// Returns the sections of an offer, which is shared if it has a turn.
-  static func sections(of key: MemberKey, at version: Version, turn: UInt32?, by own: MemberKey)
-    -> [UInt8]
-  {
+  /// Offers the version that this node holds of a member to an arc; a shared offer has a turn.
+  static func send(
+    _ slot: Int,
+    after header: PushHeader,
+    turn: UInt32?,
+    _ trees: Trees,
+    _ node: inout LocalNode
+  ) {
     var bytes: [UInt8] = []
-    let section = Section.begin(key, in: &bytes)
-    Section.write(pointerTo: version, to: &bytes)
+    if let turn { Signal.turn(turn).writeSection(of: node.key, to: &bytes) }
+    let section = Section.begin(node.members.key(inSlot: slot), in: &bytes)
+    Section.write(pointerTo: node.members.state(slot).version, to: &bytes)
     Section.end(section, in: &bytes)
-    return turn.map { Collector.marked(bytes, $0, by: own) } ?? bytes
+    // Each receiver fetches the change from this node, so the tree is that of a large push.
+    let branches =
+      turn == nil
+      ? trees.branches(of: header.arc, hops: header.hops, &node)
+      : trees.sharedBranches(after: header, size: StatePush.sizeLimit, in: nil, &node)
+    if !branches.isEmpty { node.metrics.pushesOut += 1 }
+    for branch in branches { Trees.send(bytes, to: branch, hops: header.hops + 1, &node) }
   }
 
   mutating func add(
@@ -64,11 +75,7 @@ struct HeldOffers: Sendable {
       guard let slot = node.members.slot(of: offer.key) else { return nil }
       let version = node.members.state(slot).version
       guard version >= offer.version else { return offer }
-      let turn = offer.isShared ? turn : nil
-      let bytes = Self.sections(of: offer.key, at: version, turn: turn, by: node.key)
-      let branches = trees.branches(after: offer.header, size: 0, isShared: offer.isShared, &node)
-      if !branches.isEmpty { node.metrics.pushesOut += 1 }
-      for branch in branches { Trees.send(bytes, to: branch, hops: offer.header.hops + 1, &node) }
+      Self.send(slot, after: offer.header, turn: offer.isShared ? turn : nil, trees, &node)
       var rest = offer
       rest.version = offer.latest
       return version < offer.latest ? rest : nil

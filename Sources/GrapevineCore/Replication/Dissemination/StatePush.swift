@@ -1,60 +1,52 @@
-/// Pushes this node's changes of keys: alone while the cluster is quiet, and through a collector
-/// while it is busy.
+/// Pushes this node's changes of keys, one copy in each ``Lane``.
 ///
-/// A change that is too large for a push is offered instead. A detached node paces its changes; see
-/// ``Upload``.
+/// Collectors push the copies together with the changes of other members. In a quiet cluster, this
+/// node pushes one copy itself. A change that is too large for a push is offered instead. A
+/// detached node paces its changes; see ``Upload``.
 struct StatePush: Sendable {
   var collector: Collector = Collector()
   var offers: HeldOffers = HeldOffers()
-  var submissions: Submissions = Submissions()
   var upload: Upload = Upload()
   /// The version of this node's state before its first unpushed change.
   private var base: Version?
-  /// Whether an unpushed change concerns locks or roles, and so waits for no collector.
+  /// The version before the first change that may still wait at its collectors.
+  private var submittedBase: Version?
+  /// The lowest version after which members have lately had to pull this node's changes.
+  private var loss: (base: Version, until: Instant) = (0, .zero)
+  /// Whether an unpushed change concerns locks or roles, and so must reach detached members too.
   private var isUrgent: Bool = false
   /// Whether members may lag behind this node even in a quiet cluster, because of a large change.
   private var hasOffered: Bool = false
   private var preview: PreviewPush = PreviewPush()
   private var flushAt: Instant = .never
   private var lastFlushAt: Instant?
-  /// A lone push that hasn't taken its further trees yet, and the first receivers so far.
-  private var repetition: (sections: [UInt8], used: [Int], dueAt: Instant)?
-  /// Loses a token for each change in the cluster, and gains `pushLimit` tokens in an interval.
+  /// Loses a token for each change in the cluster, and gains as many as a quiet cluster may have.
   private var quietness: TokenBucket
 
   /// The size of a change above which it is offered instead of pushed, in bytes.
   static var sizeLimit: Int { 18_000 }
-  /// The bytes that count as a further change, because lone pushes repeat them.
-  private static var bytesPerChange: Int { 100 }
-  /// The number of intervals for which a cluster can still count as busy after its last change.
-  private static var busyIntervalLimit: Int { 8 }
-  /// The head start of the first tree, so that the further trees don't slow it down.
-  private static var repetitionDelay: TimeAmount { .milliseconds(4) }
+  /// The changes in an interval above which a cluster is busy, as a multiple of `pushLimit`.
+  private static var busyFactor: Int { 3 }
+  /// The bytes that count as a further change, because a direct push loads the writer's link.
+  private static var bytesPerChange: Int { 200 }
+  /// The maximum number of further copies under packet loss.
+  private static var spareCopyLimit: Int { 3 }
   /// How long a detached node gathers its changes, to send fewer packets.
   private static var uploadPause: TimeAmount { .milliseconds(50) }
 
   init(_ node: LocalNode) {
-    let limit = node.configuration.pushLimit
-    quietness = TokenBucket(
-      capacity: Self.busyIntervalLimit * limit,
-      refillInterval: node.interval / limit,
-      now: node.clock
-    )
+    let limit = Self.busyFactor * node.configuration.pushLimit
+    quietness = TokenBucket(capacity: limit, refillInterval: node.interval / limit, now: node.clock)
   }
 
-  var hasUnfinishedPush: Bool { repetition != nil }
   var needsRound: Bool { preview.repeatsLeft > 0 || !upload.isEmpty }
 
   @inline(__always)
-  func nextDue(_ node: borrowing LocalNode) -> Instant {
-    let due = min(min(flushAt, collector.dueAt), min(submissions.dueAt(node), upload.dueAt))
-    return min(due, min(preview.dueAt, repetition?.dueAt ?? .never))
-  }
+  var nextDue: Instant { min(min(flushAt, collector.dueAt), min(preview.dueAt, upload.dueAt)) }
 
-  /// Returns whether the cluster changes too often for lone pushes, or some link is full.
-  func isBusy(_ detached: DetachedMembers, _ node: borrowing LocalNode) -> Bool {
-    let excess = quietness.capacity - quietness.available(now: node.clock)
-    return (2 * excess > node.configuration.pushLimit || !detached.isEmpty)
+  /// Returns whether the cluster changes too often for each change to have packets of its own.
+  func isBusy(_ node: borrowing LocalNode) -> Bool {
+    quietness.capacity - quietness.available(now: node.clock) > node.configuration.pushLimit
       && !Mutation.loadNeverShares.isEnabled
   }
 
@@ -64,41 +56,38 @@ struct StatePush: Sendable {
     _ = quietness.consume(min(count, quietness.available(now: now)), now: now)
   }
 
+  /// Records that a collector has pushed this node's changes up to a version.
+  mutating func recordReturn(of version: Version) {
+    submittedBase = submittedBase.map { max($0, version) }
+  }
+
+  mutating func recordLoss(after version: Version, _ node: borrowing LocalNode) {
+    guard node.clock >= loss.until || version <= loss.base else { return }
+    loss = (version, node.clock.advanced(by: 2 * LinkEvidence.fullQueue.time))
+  }
+
+  /// Begins an upload with the changes that the full link has dropped, so that few pull them.
+  mutating func beginUpload(_ trees: Trees, _ node: inout LocalNode) {
+    guard node.clock < loss.until, loss.base < node.ownVersion else { return }
+    upload.add(since: loss.base)
+    continueUpload(trees, &node)
+  }
+
   /// Queues this node's changes after version `base`; they leave at once unless others just did.
-  mutating func add(
-    since base: Version,
-    isUrgent: Bool,
-    _ trees: Trees,
-    _ node: inout LocalNode
-  ) -> PushOutcome {
-    guard node.configuration.push == .tree, node.members.liveCount > 1 else {
-      return .leftToHeartbeats
-    }
+  mutating func add(since base: Version, isUrgent: Bool, _ trees: Trees, _ node: inout LocalNode) {
     self.base = min(self.base ?? base, base)
     self.isUrgent = self.isUrgent || isUrgent
     var pause = TimeAmount(node.configuration.pushPause)
-    if !self.isUrgent, trees.detached.contains(node.key) { pause = max(pause, Self.uploadPause) }
+    if !self.isUrgent, trees.link == .full { pause = max(pause, Self.uploadPause) }
     flushAt = min(flushAt, lastFlushAt?.advanced(by: pause) ?? node.clock)
-    return flushAt <= node.clock ? flush(.collector, trees, &node) : .deferred
+    if flushAt <= node.clock { flush(trees, &node) }
   }
 
-  /// Runs the timers; no submission counts as lost before it is as old as `patience`.
-  mutating func advance(patience: TimeAmount, _ trees: Trees, _ node: inout LocalNode)
-    -> PushOutcome
-  {
-    if node.clock >= repetition?.dueAt ?? .never { repeatPush(trees, &node) }
+  mutating func advance(_ trees: Trees, _ node: inout LocalNode) {
+    if node.clock >= flushAt { flush(trees, &node) }
     if node.clock >= collector.dueAt { collector.flush(trees, &node) }
     if node.clock >= preview.dueAt { preview.pushPiece(&node) }
     if node.clock >= upload.dueAt { continueUpload(trees, &node) }
-    if node.clock >= submissions.dueAt(node) { submissions.postpone(upTo: patience, node) }
-    if node.clock >= submissions.dueAt(node), let lost = submissions.removeAll() {
-      base = min(base ?? lost.base, lost.base)
-      // If other pushes still arrive, the collector works and only a packet was lost.
-      let isCollectorSilent = collector.lastPushAt <= lost.sentAt.advanced(by: Collector.delay)
-      if isCollectorSilent { collector.adopt(collector.turn &+ 1) }
-      return flush(isCollectorSilent || lost.isRepeated ? .direct : .repeated, trees, &node)
-    }
-    return node.clock >= flushAt ? flush(.collector, trees, &node) : .deferred
   }
 
   /// Repeats the preview, and resumes an upload that waits for a collector or for its end.
@@ -109,7 +98,7 @@ struct StatePush: Sendable {
 
   /// Sends what the window has room for; a node that is attached again pushes the rest as usual.
   mutating func continueUpload(_ trees: Trees, _ node: inout LocalNode) {
-    guard trees.detached.contains(node.key) else {
+    guard trees.link == .full else {
       guard let rest = exchange(&upload, with: Upload()).backlog else { return }
       (base, flushAt) = (min(base ?? rest, rest), node.clock.advanced(by: Collector.delay))
       return
@@ -119,57 +108,52 @@ struct StatePush: Sendable {
 
   /// Pushes all that this node has written or collected, before it leaves.
   mutating func finish(_ trees: Trees, _ node: inout LocalNode) {
-    collector.flush(trees, &node)
     isUrgent = true
-    _ = flush(.collector, trees, &node)
-    repeatPush(trees, &node)
-  }
-}
-
-// MARK: Sending
-
-extension StatePush {
-  /// The way of a change in a busy cluster.
-  private enum Route {
-    case collector
-    /// Through a collector, for the second time.
-    case repeated
-    case direct
+    flush(trees, &node)
   }
 
-  private mutating func flush(
-    _ route: Route,
-    _ trees: Trees,
-    _ node: inout LocalNode
-  ) -> PushOutcome {
-    let isUrgent = exchange(&self.isUrgent, with: false)
-    // An urgent change would overtake the submitted changes that it builds on, so it repeats them.
-    if isUrgent, let open = submissions.removeAll() { base = min(base ?? open.base, open.base) }
+  /// Pushes this node's changes now; if `isAwaited`, one copy waits for no collector.
+  mutating func flush(isAwaited: Bool = false, _ trees: Trees, _ node: inout LocalNode) {
+    let (isUrgent, version) = (exchange(&self.isUrgent, with: false), node.ownVersion)
+    var base = base.take() ?? version
     flushAt = .never
-    guard let base = exchange(&self.base, with: nil) else { return .deferred }
-    repeatPush(trees, &node)
-    let isBusy = isBusy(trees.detached, node)
+    if isUrgent || isAwaited {
+      // This push would overtake the submitted changes that it builds on, so it repeats them.
+      collector.flush(trees, &node)
+      base = min(base, submittedBase.take() ?? base)
+    }
+    guard base < version else { return }
     lastFlushAt = node.clock
-    if isUrgent, isBusy || hasOffered { preview.start(trees, &node) }
-    guard !trees.detached.contains(node.key) else {
+    let isQuiet = trees.link == .free && !isBusy(node)
+    if isUrgent, !isQuiet || !trees.detached.isEmpty || hasOffered { preview.start(trees, &node) }
+    guard trees.link != .full else {
       upload.add(since: base)
-      continueUpload(trees, &node)
-      return .pushed
+      return continueUpload(trees, &node)
     }
-    let (isShared, packets) = (isBusy && !isUrgent, Self.pack(since: base, node))
-    recordChanges(1, size: packets?.reduce(0) { $0 + $1.count } ?? 0, now: node.clock)
-    guard let packets else {
-      offer(isShared: isShared, trees, &node)
-      return .pushed
+    guard let packets = Self.pack(since: base, node) else {
+      return offer(isShared: !isUrgent, trees, &node)
     }
-    if !isShared {
-      pushAlone(packets, isUrgent: isUrgent, trees, &node)
-    } else if route == .direct {
-      for packet in packets { collector.share(packet, trees, &node) }
-    } else {
-      submit(packets, since: base, isRepeated: route == .repeated, trees, &node)
+    recordChanges(1, size: packets.reduce(0) { $0 + $1.count }, now: node.clock)
+    for packet in packets {
+      if isUrgent {
+        trees.start(packet, count: packets.count > 1 ? 1 : trees.network.treeCount(node), &node)
+      } else if collector.submit(packet, isDirect: isAwaited || isQuiet, trees, &node) {
+        submittedBase = submittedBase ?? base
+      } else {
+        submittedBase = nil
+      }
     }
-    return .pushed
+    if isQuiet, !isUrgent, packets.count == 1 { sendSpareCopies(of: packets[0], trees, &node) }
+  }
+
+  /// Adds a copy for each missed heartbeat, if the change is small and the only one just now.
+  private func sendSpareCopies(of packet: [UInt8], _ trees: Trees, _ node: inout LocalNode) {
+    guard !node.prefersContacts, quietness.available(now: node.clock) >= quietness.capacity - 1
+    else { return }
+    for rank in 0..<min(trees.network.missed, Self.spareCopyLimit) {
+      let lane = Lane(ofRank: rank, count: trees.laneCount(node))
+      trees.share(packet, turn: collector.turn, in: lane, &node)
+    }
   }
 
   /// Returns the bodies of the packets with this node's changes, or nil if they are too large.
@@ -177,59 +161,13 @@ extension StatePush {
     let size = Collector.capacity(node)
     let limit = sizeLimit / size + 1
     var packer = SectionPacker(size: size, packetLimit: limit, pieceLimit: limit)
-    return packer.addOwnChanges(since: base, node).outcome == .complete ? packer.packets : nil
-  }
-
-  private mutating func pushAlone(
-    _ packets: [[UInt8]],
-    isUrgent: Bool,
-    _ trees: Trees,
-    _ node: inout LocalNode
-  ) {
-    guard packets.count == 1 else {
-      // The other packets of a change reveal the loss of one, so each takes a single tree.
-      for packet in packets { trees.start(packet, count: 1, &node) }
-      return
-    }
-    let used = trees.start(packets[0], count: 1, &node)
-    repetition = (packets[0], used, node.clock.advanced(by: Self.repetitionDelay))
-    if isUrgent || trees.network.missed > 0 { repeatPush(trees, &node) }
-  }
-
-  private mutating func repeatPush(_ trees: Trees, _ node: inout LocalNode) {
-    guard let (sections, used, _) = exchange(&repetition, with: nil) else { return }
-    let count = trees.network.treeCount(node) - 1
-    trees.repeatPush(sections, count: count, avoiding: used, &node)
-  }
-
-  private mutating func submit(
-    _ packets: [[UInt8]],
-    since base: Version,
-    isRepeated: Bool,
-    _ trees: Trees,
-    _ node: inout LocalNode
-  ) {
-    let count = packets.count { collector.submit($0, trees, &node) }
-    guard count > 0 else { return }
-    submissions.add(
-      Submissions.Submission(
-        base: base,
-        end: node.members.state(node.slot).version,
-        sentAt: node.clock,
-        isRepeated: isRepeated,
-        packetCount: count
-      )
-    )
+    let (outcome, _) = packer.addChanges(of: node.members[node.slot], since: base, now: node.clock)
+    return outcome == .complete ? packer.packets : nil
   }
 
   private mutating func offer(isShared: Bool, _ trees: Trees, _ node: inout LocalNode) {
-    hasOffered = true
-    let sections = HeldOffers.sections(
-      of: node.key,
-      at: node.members.state(node.slot).version,
-      turn: isShared ? collector.turn : nil,
-      by: node.key
-    )
-    trees.start(sections, count: 1, isShared: isShared, &node)
+    (hasOffered, submittedBase) = (true, nil)
+    let header = PushHeader(hops: 0, arc: Arc(excluding: node.key))
+    HeldOffers.send(node.slot, after: header, turn: isShared ? collector.turn : nil, trees, &node)
   }
 }

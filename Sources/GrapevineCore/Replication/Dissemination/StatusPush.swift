@@ -173,14 +173,17 @@ extension StatusPush {
     _ header: PushHeader,
     _ bytes: Span<UInt8>,
     _ start: WireReader,
-    isShared: Bool,
     _ trees: Trees,
     _ node: inout LocalNode
   ) {
+    // A push larger than this node's packet size limit is left to heartbeats.
+    guard Trees.forwards(header, node), start.end <= node.configuration.maximumPacketSize else {
+      return
+    }
     // No second tree of contacts makes up for a member that this very push reports as failed.
-    let failed = node.prefersContacts && !isShared ? Self.failedMembers(bytes, start, node) : []
-    let branches =
-      trees.branches(after: header, size: start.end, avoiding: failed, isShared: isShared, &node)
+    let failed = node.prefersContacts ? Self.failedMembers(bytes, start, node) : []
+    var branches = trees.branches(of: header.arc, hops: header.hops, avoiding: failed, &node)
+    branches.removeAll { _ in node.injectedFaults.fires(at: .prunedPush) }
     guard !branches.isEmpty else { return }
     let isRateLimited = PushHeader.isRateLimited(bytes, start)
     let sections = copy(bytes, start.offset..<start.end)

@@ -13,7 +13,7 @@ extension Trees {
   ///
   /// Each branch covers one part of the arc, and its receiver is a random member of that part.
   /// Suspected members and members in `avoided` are chosen only if a few retries find no
-  /// alternative.
+  /// alternative. With a `lane`, the receiver is in that lane if possible.
   ///
   /// During a mass failure (`lossAt` is set), suspected members are excluded, and members that sent
   /// a packet since `lossAt` are preferred.
@@ -28,10 +28,12 @@ extension Trees {
     lossAt: Instant? = nil,
     leavingOut detached: DetachedMembers = DetachedMembers(),
     through contacts: [Int]? = nil,
+    lane: Lane? = nil,
     in table: MemberTable,
     random: inout Xoshiro256
   ) -> [Branch] {
     var splitter = ArcSplitter(table: table, avoided: avoided, lossAt: lossAt, contacts: contacts)
+    splitter.lane = lane
     guard lossAt != nil || !detached.isEmpty else {
       let slots = LiveSlots(on: arc, in: table)
       splitter.split(slots, around: slots.index(of: own), own, arc, fanout, &random)
@@ -61,6 +63,7 @@ extension Trees {
     let avoided: [Int]
     let lossAt: Instant?
     let contacts: [Int]?
+    var lane: Lane?
     var branches: [Branch] = []
 
     /// Splits the members on both sides of `own` into parts.
@@ -143,10 +146,16 @@ extension Trees {
       _ slots: Slots,
       _ random: inout Xoshiro256
     ) -> Int where Slots.Index == Int {
-      var chosen = slots[slots.startIndex + random.index(slots.count)]
+      let start = slots.startIndex + random.index(slots.count)
+      var chosen = slots[start]
       if let lossAt {
         let heard = slots.filter { table.heardAt($0) >= lossAt }
         return heard.isEmpty ? chosen : heard[random.index(heard.count)]
+      }
+      if let lane, slots.count > 1 {
+        let candidates = [slots[start...], slots[..<start]].joined()
+        return candidates.first { canForward($0) && lane.contains($0, in: table) }
+          ?? candidates.first(where: canForward) ?? chosen
       }
       var attempts = 0
       while slots.count > 1, attempts < 4, !canForward(chosen) {

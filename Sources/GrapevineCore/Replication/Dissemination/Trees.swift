@@ -3,16 +3,7 @@ package struct Trees {
   let network: NetworkHealth
   /// The members that shared pushes leave out.
   let detached: DetachedMembers
-  /// Whether pings show a queue on this node's link, which copies would lengthen.
-  var hasQueue: Bool = false
-  /// Whether links are so well used that shared pushes take narrow trees.
-  var isLoaded: Bool = false
-
-  /// The fanout of a narrow tree; the bursts of a wide one would overflow the queues of thin links.
-  private static var narrowFanout: Int { 2 }
-
-  /// Whether packets are lost at random, so that shared pushes are worth repeating.
-  var hasRandomLoss: Bool { network.missed > 0 && !hasQueue && detached.isEmpty }
+  var link: LinkState = .free
 
   /// Returns whether a member can be relied on to collect or forward shared pushes.
   func canCarry(_ slot: Int, in members: MemberTable) -> Bool {
@@ -22,54 +13,22 @@ package struct Trees {
   /// Returns whether some member isn't detached.
   func hasCollector(_ node: borrowing LocalNode) -> Bool { detached.count < node.members.liveCount }
 
-  /// Starts a push along `count` trees, and returns the slots of their first receivers.
-  @discardableResult
-  func start(
-    _ sections: [UInt8],
-    count: Int,
-    isShared: Bool = false,
-    _ node: inout LocalNode
-  ) -> [Int] {
+  /// Starts a push to all members along `count` trees, which begin at different members.
+  func start(_ sections: [UInt8], count: Int, _ node: inout LocalNode) {
     node.metrics.pushesOut += 1
-    return repeatPush(sections, count: count, avoiding: [], isShared: isShared, &node)
-  }
-
-  /// Sends a push along further trees, which begin at other members than those in `used`.
-  @discardableResult
-  func repeatPush(
-    _ sections: [UInt8],
-    count: Int,
-    avoiding used: [Int],
-    isShared: Bool = false,
-    _ node: inout LocalNode
-  ) -> [Int] {
-    var used = used
+    var used: [Int] = []
     for _ in 0..<count {
-      let arc = Arc(excluding: node.key)
-      for branch in branches(of: arc, hops: 0, avoiding: used, isShared, &node) {
+      for branch in branches(of: Arc(excluding: node.key), hops: 0, avoiding: used, &node) {
         Self.send(sections, to: branch, hops: 1, &node)
         used.append(branch.slot)
       }
     }
-    return used
   }
 
-  /// Returns the branches along which this node forwards a push of `size` bytes, if it does.
-  func branches(
-    after header: PushHeader,
-    size: Int,
-    avoiding avoided: [Int] = [],
-    isShared: Bool,
-    _ node: inout LocalNode
-  ) -> [Branch] {
-    guard node.configuration.push == .tree, Int(header.hops) < node.configuration.pushHopLimit,
-      // A push larger than this node's packet size limit is left to heartbeats.
-      size <= node.configuration.maximumPacketSize,
-      header.arc.lower != node.key || header.arc.upper != node.key
-    else { return [] }
-    var branches = branches(of: header.arc, hops: header.hops, avoiding: avoided, isShared, &node)
-    branches.removeAll { _ in node.injectedFaults.fires(at: .prunedPush) }
-    return branches
+  /// Returns whether this node passes on a push with this header.
+  static func forwards(_ header: PushHeader, _ node: borrowing LocalNode) -> Bool {
+    node.configuration.push == .tree && Int(header.hops) < node.configuration.pushHopLimit
+      && (header.arc.lower != node.key || header.arc.upper != node.key)
   }
 
   /// Starts a push at a random member, so that this node's link carries it only once.
@@ -104,22 +63,15 @@ package struct Trees {
     }
   }
 
-  private func branches(
-    of arc: Arc,
-    hops: UInt8,
-    avoiding avoided: [Int],
-    _ isShared: Bool,
-    _ node: inout LocalNode
-  ) -> [Branch] {
-    let fanout = node.configuration.pushFanout
-    let isNarrow = isShared && isLoaded && 2 * Int(hops) < node.configuration.pushHopLimit
-    return Self.branches(
+  func branches(of arc: Arc, hops: UInt8, avoiding avoided: [Int] = [], _ node: inout LocalNode)
+    -> [Branch]
+  {
+    Self.branches(
       of: arc,
       own: node.key,
-      fanout: isNarrow ? min(fanout, Self.narrowFanout) : fanout,
+      fanout: node.configuration.pushFanout,
       avoiding: avoided,
       lossAt: network.massFailureStart,
-      leavingOut: isShared ? detached : DetachedMembers(),
       through: node.contacts(afterHops: hops),
       in: node.members,
       random: &node.random

@@ -11,41 +11,33 @@ struct FlowControl: Sendable {
 
   var isDetached: Bool { detachment.since != nil }
 
-  /// Returns how long a missing push may still be on its way.
-  func reorderTime(_ node: borrowing LocalNode) -> TimeAmount {
-    2 * Collector.delay + node.roundTrip.half + 4 * link.jitter
+  @inline(__always)
+  func state(at now: Instant) -> LinkState {
+    isDetached ? .full : link.evidence.isLoaded(at: now) ? .loaded : .free
   }
 
-  /// Returns how long this node waits at least before it repeats a change.
-  ///
-  /// On a strained link, repeating would only add to the load that has delayed or lost the change.
-  func patience(_ node: borrowing LocalNode) -> TimeAmount {
-    isDetached ? .zero : link.isStrained(at: node.clock) ? .max : 4 * link.jitter
+  /// Returns the states of this node's link and of a peer's.
+  func links(to peer: MemberKey, at now: Instant) -> Links {
+    Links(own: state(at: now), isPeerFull: detached.contains(peer))
+  }
+
+  /// Records that `source` holds a version that this node lacks, and schedules its pull.
+  mutating func addGap(_ hint: Hint, from source: MemberKey, _ cause: Gaps.Cause, now: Instant) {
+    // A push may still be on its way, and for much longer in the queues of a narrow tree.
+    let roundTrip = link.evidence.roundTrip ?? .zero
+    let wait = links(to: hint.key, at: now).areFree ? roundTrip.quarter : 4 * roundTrip
+    let due = cause == .push && !isDetached ? now.advanced(by: wait + Collector.delay.quarter) : now
+    pulls.addGap(hint, from: source, cause, at: due)
   }
 
   /// Counts the bytes of pushes that this node has sent or received.
-  mutating func recordPushes(size: Int, _ network: NetworkHealth, _ node: inout LocalNode) {
-    guard !isDetached, node.phase == .active else { return }
-    if link.recordPushes(size: size, &node) { checkLink(network, &node) }
+  mutating func recordTraffic(size: Int, _ node: inout LocalNode) {
+    if !isDetached, node.phase == .active { link.recordTraffic(size: size, &node) }
   }
 
-  /// Returns whether repairs with a peer must not add to the load, because a link may be full.
-  func isPaced(with peer: MemberKey, at now: Instant) -> Bool {
-    isDetached || detached.contains(peer) || link.isLoaded || link.isStrained(at: now)
-  }
-
-  /// Returns what the links allow an answer to a peer.
-  func conditions(for peer: MemberKey, _ node: borrowing LocalNode) -> PullAnswers.Conditions {
-    PullAnswers.Conditions(
-      isPaced: isPaced(with: peer, at: node.clock),
-      isScarce: isPaced(with: node.key, at: node.clock)
-    )
-  }
-
-  /// Detaches this node if its link is full.
-  mutating func checkLink(_ network: NetworkHealth, _ node: inout LocalNode) {
-    guard !isDetached, link.isFull(at: node.clock), node.phase == .active,
-      node.configuration.push == .tree,
+  /// Detaches this node, because its link is full.
+  mutating func detach(_ network: NetworkHealth, _ node: inout LocalNode) {
+    guard !isDetached, node.phase == .active, node.configuration.push == .tree,
       !Mutation.loadNeverDetaches.isEnabled
     else { return }
     node.metrics.detachments += 1
@@ -56,34 +48,39 @@ struct FlowControl: Sendable {
   }
 
   mutating func runRound(_ network: NetworkHealth, _ node: inout LocalNode) {
-    link.expire(&node)
+    link.runRound(&node)
     detached.expire(now: node.clock, node.members)
     detachment.recordBacklog(at: pulls.busyAt)
     if detachment.endIfRecovered(node) {
-      link.reset(&node)
+      link.evidence.restart(now: node.clock)
       pulls.restart(isDetached: false)
       announce(network, &node)
     } else if detachment.allowRenewal(now: node.clock) || isDetached && !detached.contains(node.key)
     {
       announce(network, &node)
     }
-    if isDetached { pull(&node) } else { checkLink(network, &node) }
+    if isDetached { pull(&node) }
   }
 
   /// Sends the pulls that are due.
   mutating func pull(isDownloading: Bool = false, _ node: inout LocalNode) {
-    if isDetached { link.updateNeighbors(&node) }
-    let neighbors = isDetached ? link.neighbors.map(\.key) : []
+    let neighbors = isDetached ? link.neighbors(node) : []
     let route: Pulls.Route =
       isDownloading && !isDetached
-      ? .stream : isPaced(with: node.key, at: node.clock) ? .packets : .either
-    pulls.advance(neighbors: neighbors, route: route, detached, &link, &node)
+      ? .stream : state(at: node.clock) == .free ? .either : .packets
+    pulls.advance(neighbors: neighbors, route: route, detached, &link.evidence, &node)
   }
 
   /// Handles a delta packet, which may belong to the answer to a pull.
   mutating func handle(_ delta: AntiEntropy.DeltaResult, from peer: MemberKey, now: Instant) {
     if delta.hasProgress { detachment.recordChange(now: now) }
-    pulls.handle(delta, from: peer, isPeerDetached: detached.contains(peer), &link, now: now)
+    pulls.handle(
+      delta,
+      from: peer,
+      isPeerDetached: detached.contains(peer),
+      &link.evidence,
+      now: now
+    )
   }
 
   mutating func handleNotice(of key: MemberKey, milliseconds: UInt32, _ node: inout LocalNode) {

@@ -1,13 +1,12 @@
 /// Limits the packets that are on their way to this node in answers to its pulls.
 ///
 /// The window shrinks when answers are lost or wait in a queue, and grows while they are full.
-struct PullWindow: Sendable {
+package struct PullWindow: Sendable {
   /// The window in sixteenths of a packet.
   private var fineSize: Int = 16 * PullRequest.windowLimit / 2
   /// The number of packets in recent answers, in sixteenths.
   private var answerSize: Int = 16
-  /// How long an answer takes, at worst; nil before the first.
-  private var roundTrip: TimeAmount?
+  private var roundTrip: RoundTrip = RoundTrip()
   /// The factor by which timeouts since the last answer have raised the timeout.
   private var backoff: Int = 1
   /// Whether this node is detached, and so takes every loss for a sign of a full link.
@@ -24,46 +23,54 @@ struct PullWindow: Sendable {
   private static var cautiousMinimum: Int { 2 }
   private static var backoffLimit: Int { 16 }
 
-  var size: Int { fineSize / 16 }
+  package init() {}
+
+  package var size: Int { fineSize / 16 }
+  /// Whether a pull has timed out since the last answer.
+  var isBackingOff: Bool { backoff > 1 }
   /// The number of pulls that may be unanswered.
   var pullLimit: Int {
     let minimum = size > Self.cautiousMinimum ? 2 : 1
     return min(max(minimum, fineSize / answerSize), LinkMonitor.neighborLimit)
   }
 
-  func timeout(_ node: borrowing LocalNode) -> TimeAmount {
-    let time = 2 * (roundTrip ?? max(node.roundTrip, .milliseconds(100))) + .milliseconds(20)
+  func timeout(_ link: LinkEvidence, _ node: borrowing LocalNode) -> TimeAmount {
+    // A detached node sends no pings, and the answers to its pulls take longer than theirs.
+    let peak = isCautious ? roundTrip.peak : link.roundTrip
+    let expected =
+      (peak ?? max(node.roundTrip, link.pathTime, .milliseconds(100))) + .milliseconds(10)
+    guard isCautious || link.isLoaded(at: node.clock) else {
+      return (expected + expected.quarter) * min(max(1, backoff / 2), 4)
+    }
+    let time = 2 * expected
     return min(time * backoff, max(time, 2 * node.responseTimeout))
   }
 
   /// Adapts to a node that has just detached or attached itself.
-  mutating func restart(isDetached: Bool) {
+  package mutating func restart(isDetached: Bool) {
     (fineSize, isCautious) = (
       16 * (isDetached ? Self.cautiousSize : Self.attachedMinimum), isDetached
     )
     answerSize = max(16, fineSize / PullRequest.answersPerWindow)
-    if isDetached { roundTrip = nil }
+    if isDetached { (roundTrip, backoff) = (RoundTrip(), 1) }
   }
 
-  mutating func recordAnswer(
+  package mutating func recordAnswer(
     packetCount: Int,
     sentAt: Instant,
-    delay: TimeAmount?,
+    delay: TimeAmount,
     now: Instant
   ) {
-    let elapsed = now.since(sentAt)
-    // An answer of one packet says little about the time that a long one takes.
-    let weight = packetCount > 1 ? 8 : 64
-    roundTrip = max(elapsed, roundTrip.map { $0 - $0 / weight + elapsed / weight } ?? .zero)
+    roundTrip.record(now.since(sentAt), now: now)
     backoff = 1
     answerSize = (3 * answerSize + 16 * max(1, packetCount)) / 4
-    if delay ?? .zero > Self.delayLimit {
+    if delay > Self.delayLimit {
       // Answers of one packet can't get smaller; their link is just slow.
       guard size > PullRequest.answersPerWindow else { return }
       shrink(toEighths: 7, sentAt: sentAt, now: now)
     } else {
       // A window's worth of answers adds one packet, or an eighth while there is hardly a queue.
-      let growth = delay ?? .zero < Self.delayLimit.quarter ? max(16, fineSize / 8) : 16
+      let growth = delay < Self.delayLimit.quarter ? max(16, fineSize / 8) : 16
       fineSize = min(
         fineSize + max(1, growth * 16 * packetCount / fineSize),
         16 * PullRequest.windowLimit
@@ -71,7 +78,7 @@ struct PullWindow: Sendable {
     }
   }
 
-  mutating func recordLoss(sentAt: Instant, now: Instant) {
+  package mutating func recordLoss(sentAt: Instant, now: Instant) {
     shrink(toEighths: 6, sentAt: sentAt, now: now)
   }
 

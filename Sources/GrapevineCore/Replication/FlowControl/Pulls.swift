@@ -10,6 +10,8 @@ struct Pulls: Sendable {
     let isPaced: Bool
     /// Where the only member's large entry continues; 0 for a new answer.
     var offset: Int = 0
+    /// Whether the members are only next in turn, and may have no changes.
+    var isSweep: Bool = false
   }
 
   /// How a large backlog should travel.
@@ -42,36 +44,22 @@ struct Pulls: Sendable {
   var needsStream: Bool = false
   private var failures: FailedPulls = FailedPulls()
   private(set) var dueAt: Instant = .never
-  /// When most answers were last slow or incomplete, or one was lost.
+  /// When most answers last waited in queues.
   private(set) var busyAt: Instant = .zero
-  private var progressAt: Instant = .zero
-  private(set) var sentCount: Int = 0
+  private var sweep: Sweep = Sweep()
   /// The unanswered pulls, at most one for each peer.
   private var open: [Pull] = []
-  /// The neighbors that recently had little to send or were silent, and when to ask them again.
-  private var resting: [(peer: MemberKey, until: Instant)] = []
-  /// The member whose turn is next while this node is detached.
-  private var cursor: MemberKey = .lowest
-  /// The number of members that share an answer while this node is detached.
-  private var groupSize: Int = Self.groupSizes.lowerBound
-  /// One bit for each of the last 16 answers, set if that answer had little to bring.
-  private var sparseAnswers: UInt16 = 0
-  /// One bit for each of the last 32 answers, set if that answer was slow or left changes out.
+  /// One bit for each of the last 32 answers, set if that answer has waited in a queue.
   ///
   /// If only some are, the bottleneck is the link of a writer, and not this node's.
   private var busyAnswers: UInt32 = 0
 
-  /// How long a neighbor isn't asked after an answer that was hardly worth its request.
-  private static var restTime: TimeAmount { .milliseconds(25) }
   /// How long to wait for the packets that the last one of an answer has overtaken.
   ///
   /// A long path varies more, so it gets a quarter of its round trip.
   private static var reorderTime: TimeAmount { .milliseconds(25) }
   /// The time in queues that shows that the answers use much of the link.
   private static var busyDelay: TimeAmount { .milliseconds(50) }
-  /// The time without progress after which lost answers no longer show a full link.
-  private static var silenceLimit: TimeAmount { .seconds(10) }
-  private static var groupSizes: ClosedRange<Int> { 4...64 }
 
   var count: Int { open.count }
 
@@ -82,17 +70,13 @@ struct Pulls: Sendable {
   mutating func restart(isDetached: Bool) {
     window.restart(isDetached: isDetached)
     busyAnswers = .max
+    // A detached node pulls all members in turn. The full link has lost the earlier answers.
+    if isDetached { (gaps, open, failures, sweep) = (Gaps(), [], FailedPulls(), Sweep()) }
   }
 
   /// Records that `source` has a newer version of a member, to be pulled at `due`.
-  mutating func add(
-    gap key: MemberKey,
-    upTo version: Version,
-    from source: MemberKey,
-    at due: Instant,
-    isBusy: Bool
-  ) {
-    gaps.add(key, upTo: version, from: source, at: due, isBusy: isBusy)
+  mutating func addGap(_ hint: Hint, from source: MemberKey, _ cause: Gaps.Cause, at due: Instant) {
+    gaps.add(hint, from: source, cause, at: due)
     dueAt = min(dueAt, due)
   }
 
@@ -102,12 +86,19 @@ struct Pulls: Sendable {
     dueAt = min(dueAt, max(due, now))
   }
 
+  /// Pulls again for the gaps that have waited for a stream.
+  mutating func resumeGaps(now: Instant) {
+    guard gaps.count > 0 else { return }
+    gaps.hasten(to: now)
+    dueAt = now
+  }
+
   /// Sends as many pulls as the window allows: for gaps, and then to `neighbors` for all members.
   mutating func advance(
     neighbors: [MemberKey],
     route: Route,
     _ detached: DetachedMembers,
-    _ link: inout LinkMonitor,
+    _ link: inout LinkEvidence,
     _ node: inout LocalNode
   ) {
     while let index = open.firstIndex(where: { $0.deadline <= node.clock }) {
@@ -115,32 +106,31 @@ struct Pulls: Sendable {
       // The pushes of a detached writer were probably lost on its own link.
       let showsLoss = neighbors.isEmpty && !pull.plan.members.allSatisfy(detached.contains)
       if showsLoss, pull.hasProgress || pull.unfinished != nil || pull.end == nil {
-        link.recordLostPushes(1)
+        link.recordLoss()
       }
       finish(pull, detached, &node)
     }
-    resting.removeAll { $0.until <= node.clock }
+    sweep.endRests(now: node.clock)
     while hasRoom(node.members), let plan = nextPlan(neighbors, &node),
       let slot = node.members.slot(of: plan.peer)
     {
       let sequence = node.nextSequence()
       // The changes of a detached member come from an overload, which a stream would pass on.
-      let prefersPackets = plan.isPaced || plan.members.contains(where: detached.contains)
-      let isPaced = route == .packets || route == .either && prefersPackets
+      let isFree = route == .either && !plan.members.contains(where: detached.contains)
+      let isPaced = route != .stream && (plan.isPaced || !isFree)
       let terms = PullRequest(
         sequence: sequence,
-        window: window.size,
+        window: isFree && !window.isBackingOff ? PullRequest.windowLimit : window.size,
         isPaced: isPaced,
         offset: plan.offset
       )
       AntiEntropy.pull(plan.members, on: terms, from: node.members.endpoint(inSlot: slot), &node)
-      let (now, time) = (node.clock, window.timeout(node))
+      let (now, time) = (node.clock, window.timeout(link, node))
       let end = now.advanced(by: time)
       open.append(Pull(plan: plan, sequence: sequence, sentAt: now, timeout: time, deadline: end))
-      sentCount += 1
     }
     dueAt = open.reduce(gaps.nextDue(after: node.clock)) { min($0, $1.deadline) }
-    dueAt = resting.reduce(dueAt) { min($0, $1.until) }
+    dueAt = min(dueAt, sweep.nextDue)
   }
 
   /// Counts a delta packet toward the open pull to its sender, if it can be part of the answer.
@@ -150,7 +140,7 @@ struct Pulls: Sendable {
     _ delta: AntiEntropy.DeltaResult,
     from peer: MemberKey,
     isPeerDetached: Bool,
-    _ link: inout LinkMonitor,
+    _ link: inout LinkEvidence,
     now: Instant
   ) {
     let isFinal = delta.flags.contains(.final)
@@ -171,8 +161,10 @@ struct Pulls: Sendable {
       pull.end = (delta.flags, delta.answer?.packetCount ?? 0)
       pull.deadline = now.advanced(by: max(Self.reorderTime, link.pathTime.quarter))
       if let count = delta.answer?.packetCount {
-        let delay = link.queueingDelay(of: now.since(pull.sentAt), to: peer, now: now)
-        let isBusy = delay ?? .zero >= Self.busyDelay || delta.flags.contains(.more)
+        let delay = link.recordAnswer(from: peer, sentAt: pull.sentAt, now: now)
+        // A backlog alone shows no full link: the window may be too small for a long path.
+        let limit = delta.flags.contains(.more) ? RoundTrip.noise : Self.busyDelay
+        let isBusy = delay >= limit + link.pathTime.half
         busyAnswers = busyAnswers << 1 | (isBusy ? 1 : 0)
         if isBusy, busyAnswers.nonzeroBitCount >= busyAnswers.bitWidth * 5 / 8 { busyAt = now }
         window.recordAnswer(packetCount: count, sentAt: pull.sentAt, delay: delay, now: now)
@@ -204,60 +196,28 @@ struct Pulls: Sendable {
     }
     var pause = TimeAmount.zero
     if let (flags, packetCount) = pull.end {
-      if hasProgress { progressAt = node.clock }
       if pull.packetCount < packetCount { window.recordLoss(sentAt: pull.sentAt, now: node.clock) }
-      groupSize = flags.contains(.more) ? groupSize * 3 / 4 : groupSize + groupSize / 4
-      groupSize = min(max(groupSize, Self.groupSizes.lowerBound), Self.groupSizes.upperBound)
-      let isSparse = pull.size < 256 + 2 * DigestEntry.minimumSize * pull.plan.members.count
-      sparseAnswers = sparseAnswers << 1 | (isSparse ? 1 : 0)
-      if isSparse, !flags.contains(.more) {
-        resting.append((pull.plan.peer, node.clock.advanced(by: Self.restTime)))
-      }
+      sweep.record(pull.plan, answerSize: pull.size, isCut: flags.contains(.more), node)
       // Give a stream time to bring the rest, and the peer time to close the same gap.
-      pause =
-        flags.contains(.stream) ? node.interval.half : hasProgress ? .zero : Self.restTime
+      pause = flags.contains(.stream) ? node.interval.half : hasProgress ? .zero : Sweep.restTime
     } else if !wasResponsive, pull.packetCount == 0 {
-      resting.append((pull.plan.peer, node.clock.advanced(by: 2 * pull.timeout + node.interval)))
+      sweep.rest(pull.plan.peer, until: node.clock.advanced(by: 2 * pull.timeout + node.interval))
     } else {
-      if node.clock.since(progressAt) < Self.silenceLimit { busyAt = node.clock }
       window.recordTimeout(sentAt: pull.sentAt, node)
     }
     let due = node.clock.advanced(by: pause)
-    gaps.retry(pull.plan.members, at: due, inVain: !hasProgress, detached, &node)
-    guard let prefix = pull.unfinished else { return }
-    gaps.resume(prefix, hasGrown: hasGrown, from: pull.plan.peer, at: due, node)
+    gaps.retry(pull.plan, at: due, inVain: !hasProgress, detached, &node)
+    if let prefix = pull.unfinished, prefix.offset > 0 { gaps.resume(prefix) }
   }
 
   private mutating func nextPlan(_ neighbors: [MemberKey], _ node: inout LocalNode) -> Plan? {
     let limit = node.configuration.maximumPacketSize / DigestEntry.maximumSize - 3
-    let open = open
-    func isFree(_ peer: MemberKey) -> Bool { !open.contains { $0.plan.peer == peer } }
-    if let plan = gaps.next(limit: limit, node, isFree: isFree) { return plan }
-    let peers = neighbors.filter { peer in isFree(peer) && !resting.contains { $0.peer == peer } }
-    guard !peers.isEmpty else { return nil }
-    let count = node.members.count
-    // No member is in two open pulls. So many pulls need small groups, which pay only if most
-    // answers are worth their requests.
-    let isSparse = sparseAnswers.nonzeroBitCount > sparseAnswers.bitWidth / 3
-    let size = min(groupSize, limit, max(1, (count - 1) / (isSparse ? 2 : window.pullLimit)))
-    let start = node.members.position(atOrAbove: cursor)
-    var keys: [MemberKey] = []
-    for step in 0..<count {
-      let key = node.members.key(at: (start + step) % count)
-      guard key != node.key, !open.contains(where: { $0.plan.members.contains(key) }) else {
-        continue
-      }
-      keys.append(key)
-      cursor = key.next
-      if keys.count == size { break }
-    }
-    guard !keys.isEmpty else { return nil }
-    // An owner has the latest values. But if few members write, each of their links would carry the
-    // same values to all neighbors. Then it is mostly the nearest one that asks the owner.
-    let mayAskAny = !isSparse || node.random.chance(1, outOf: 32)
-    let owner = peers.first { keys.contains($0) && (mayAskAny || $0 == neighbors[0]) }
-    let peer = owner ?? peers[node.random.index(peers.count)]
-    if owner == nil { keys.removeAll { $0 == peer } }
-    return Plan(peer: peer, members: keys, isPaced: true)
+    let plans = open.map(\.plan)
+    // Finishing one member first keeps its values fresh, but the others must get their turn.
+    let isOverdue = node.clock.since(sweep.movedAt) >= 2 * node.interval
+    if !isOverdue, let plan = gaps.next(limit: limit, besides: plans, &node) { return plan }
+    let terms = Sweep.Terms(memberLimit: limit, pullLimit: window.pullLimit, neighbors: neighbors)
+    return sweep.next(terms, besides: plans, gaps, failures, &node)
+      ?? (isOverdue ? gaps.next(limit: limit, besides: plans, &node) : nil)
   }
 }

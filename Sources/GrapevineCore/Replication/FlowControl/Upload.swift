@@ -24,10 +24,13 @@ struct Upload: Sendable {
   /// The window in sixty-fourths of a packet.
   private var fineWindow: Int = 64 * Self.windowRange.lowerBound
   private var shrunkAt: Instant = .zero
-  /// The shortest round trip of a full packet, which is taken to include no queue.
-  private var baseline: TimeAmount = .max
-  /// How long a receipt takes, at worst; nil before the first.
-  private var roundTrip: TimeAmount?
+  /// Whether the last receipt has waited in a queue.
+  private var hasQueue: Bool = true
+  private var roundTrip: RoundTrip = RoundTrip()
+  /// The round trip of full packets; a small one crosses a slow link sooner, even without a queue.
+  private var fullRoundTrip: RoundTrip = RoundTrip()
+  /// This node's state as it was when the current pass over the backlog began; see ``Transfers``.
+  private(set) var pass: MemberRecord?
 
   /// The maximum number of unacknowledged packets: a window, and the pieces of an entry.
   static var limit: Int { 2 * PullRequest.windowLimit }
@@ -57,7 +60,7 @@ struct Upload: Sendable {
   /// Skips the changes that a peer has pulled, while no member can collect them.
   mutating func recordPulled(upTo version: Version, _ trees: Trees, _ node: borrowing LocalNode) {
     guard let base = backlog, version > base, !trees.hasCollector(node) else { return }
-    backlog = version < node.members.state(node.slot).version ? version : nil
+    backlog = version < node.ownVersion ? version : nil
   }
 
   /// Sends what the window has room for, and returns false if the backlog needs a stream.
@@ -65,10 +68,10 @@ struct Upload: Sendable {
     -> Bool
   {
     guard trees.hasCollector(node) else {
-      (packets, dueAt) = ([], .never)
+      (packets, pass, dueAt) = ([], nil, .never)
       return true
     }
-    let time = 2 * (roundTrip ?? node.interval.half) + 2 * Collector.delay
+    let time = 2 * (roundTrip.peak ?? node.interval.half) + 2 * Collector.delay
     let timeout = min(time, 4 * node.responseTimeout)
     expire(before: node.clock - timeout, now: node.clock)
     let fitsInPackets = pack(node)
@@ -79,7 +82,8 @@ struct Upload: Sendable {
       packets[index].attemptCount += 1
       room -= 1
     }
-    if backlog != nil || packets.count > window { limitedAt = node.clock }
+    // Without a queue, it is the window that limits the upload, and not the link.
+    if hasQueue, backlog != nil || packets.count > window { limitedAt = node.clock }
     dueAt = packets.reduce(.never) { min($0, $1.sentAt?.advanced(by: timeout) ?? .never) }
     return fitsInPackets
   }
@@ -96,13 +100,13 @@ struct Upload: Sendable {
     guard let elapsed = packet.sentAt.map(node.clock.since), packet.attemptCount == 1 else {
       return
     }
-    roundTrip = max(elapsed, roundTrip.map { $0 - $0.sixteenth } ?? .zero)
-    // A small packet crosses a slow link sooner, even without a queue.
+    roundTrip.record(elapsed, now: node.clock)
+    hasQueue = elapsed >= RoundTrip.noise + 2 * pathTime
     guard isLimited, Collector.isFull(packet.sections, node) else { return }
-    baseline = min(baseline, elapsed)
+    let base = elapsed - fullRoundTrip.record(elapsed, allowance: .max, now: node.clock)
     // The window settles where a third of the receipts take twice as long as they have to.
     let step = 64 * 64 / fineWindow
-    resize(to: fineWindow + (elapsed > 2 * max(baseline, pathTime) ? -step : step / 2))
+    resize(to: fineWindow + (elapsed > 2 * max(base, pathTime) ? -step : step / 2))
   }
 
   private mutating func expire(before time: Instant, now: Instant) {
@@ -123,9 +127,11 @@ struct Upload: Sendable {
       packetLimit: window - packets.count,
       pieceLimit: PullRequest.windowLimit
     )
-    let (outcome, version) = packer.addOwnChanges(since: base, node)
+    let record = pass.flatMap { $0.key == node.key ? $0 : nil } ?? node.members[node.slot]
+    let (outcome, version) = packer.addChanges(of: record, since: base, now: node.clock)
     packets += packer.packets.map { Packet(sections: $0, number: Self.number(of: $0)) }
-    backlog = outcome == .bufferFull ? version : nil
+    pass = outcome == .bufferFull ? record : nil
+    backlog = outcome != .needsStream && version < node.ownVersion ? version : nil
     return outcome != .needsStream
   }
 

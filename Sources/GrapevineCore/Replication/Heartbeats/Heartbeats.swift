@@ -9,8 +9,6 @@ struct Heartbeats: Sendable {
   /// The number of known members when the round began.
   private(set) var memberCountAtRoundStart = 1
   private(set) var nextEarlyAt = Instant.never
-  /// Whether the next early heartbeats only wait for a pause in the changes.
-  private var isEarlyPostponable: Bool = false
   private var earlyCount = 0
   /// How many times to repeat the next early heartbeats.
   private var earlyRepeats = 0
@@ -155,12 +153,6 @@ extension Heartbeats {
     scheduleEarly(within: limit, isFlooded: isFlooded, &node)
   }
 
-  /// Schedules early heartbeats for when no further change has arrived for a while.
-  mutating func announceAfterPause(_ node: inout LocalNode) {
-    guard earlyCount < Self.earlyLimit, isEarlyPostponable || nextEarlyAt == .never else { return }
-    (nextEarlyAt, isEarlyPostponable) = (node.clock.advanced(by: node.interval.quarter), true)
-  }
-
   private mutating func scheduleEarly(
     within limit: TimeAmount? = nil,
     isFlooded: Bool,
@@ -171,7 +163,6 @@ extension Heartbeats {
     else { return }
     let range = limit.map { .milliseconds(1)...$0 } ?? .milliseconds(20) ... .milliseconds(60)
     let delay = node.random.time(in: range)
-    isEarlyPostponable = false
     nextEarlyAt = min(nextEarlyAt, node.clock.advanced(by: min(delay, node.interval)))
   }
 

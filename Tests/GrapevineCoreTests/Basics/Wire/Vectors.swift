@@ -14,7 +14,7 @@ enum Vectors {
       ("delta-accused", accused), ("push", push), ("section-exit", exit),
       ("push-submission", submission), ("section-detached", notice), ("section-piece", piece),
       ("delta-answer", answer), ("section-receipt", receipt), ("section-preview", preview),
-      ("ping", ping), ("ping-accused", pingOfAccused),
+      ("section-hints", hints), ("ping", ping), ("ping-accused", pingOfAccused),
       ("ping-request", pingRequest), ("ack", ack), ("ack-refuted", ackOfRefuted),
       ("request", request), ("request-relayed", relayedRequest), ("reply", reply),
       ("request-locks", lockRequests), ("reply-locks", lockReplies),
@@ -72,6 +72,12 @@ enum Vectors {
     Signal.preview(base: 2, entries: entries.indices)
       .writePush(of: MemberKey(bob), from: entries, to: &bytes)
     return bytes
+  }
+
+  private static var hints: [UInt8] {
+    Hint.section(naming: [
+      Hint(key: MemberKey(bob), version: 4), Hint(key: MemberKey(alice), version: 300),
+    ])
   }
 
   private static var piece: [UInt8] {

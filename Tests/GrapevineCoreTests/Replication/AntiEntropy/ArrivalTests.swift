@@ -103,7 +103,7 @@ struct EarlyPushTests {
       stage.send(1, .push, Self.push(Self.offer(9, of: stage.key(2)), arc: arc))
     }
     try stage.engine.verifyInvariants()
-    #expect(stage.packets(.digest).count <= FlowCounts.neighborLimit)
+    #expect(stage.packets(.digest).count <= LinkMonitor.neighborLimit)
     stage.run(for: .seconds(120))
     let count = stage.engine.metrics.pullsOut
     stage.run(for: .seconds(10))

@@ -38,7 +38,7 @@ struct TransferTests {
     #expect(next.map(\.offset) == [first[1].offset, 2 * first[1].offset])
     #expect(next.allSatisfy { $0.hash == first[0].hash })
     #expect(try Self.pull(from: 65_535, &stage).isEmpty)
-    #expect(try #require(Self.pull(from: 0, &stage).first).hash != first[0].hash)
+    #expect(try #require(Self.pull(from: 0, by: 1, &stage).first).hash != first[0].hash)
   }
 
   @Test func `a peer that names no offset gets all pieces, up to the size limit`() throws {
@@ -47,11 +47,11 @@ struct TransferTests {
     let pieces = try Self.pull(from: nil, &stage)
     #expect(pieces.reduce(0) { $0 + $1.content.count } == pieces.first?.totalSize)
     try Self.write(1, size: Piece.entrySizeLimit, to: &stage)
-    #expect(try Self.pull(from: nil, &stage).isEmpty)
+    #expect(try Self.pull(from: nil, by: 1, &stage).isEmpty)
   }
 
   @Test func `a transfer beyond the limit replaces the oldest, and an idle one ends`() throws {
-    let limit = PullAnswers.transferLimit
+    let limit = Transfers.limit
     var stage = Stage(limit + 1, warmUp: .zero)
     try Self.write(1, size: 5_000, to: &stage)
     for member in 0...limit { _ = try Self.pull(from: 0, by: member, &stage) }

@@ -1,0 +1,48 @@
+import GrapevineCore
+import Testing
+
+/// Tests hints, and the pulls for the gaps that they show.
+struct HintTests {
+  private static func push(_ sections: [UInt8], to stage: inout Stage) {
+    var bytes: [UInt8] = []
+    let key = stage.engine.ownKey
+    PushHeader(hops: 1, arc: Arc(lower: key, upper: key)).write(to: &bytes)
+    stage.send(0, .push, bytes + sections)
+  }
+
+  private static func hint(_ members: Range<Int>, _ stage: Stage) -> [UInt8] {
+    Hint.section(naming: members.map { Hint(key: stage.key($0), version: 1) })
+  }
+
+  private static func change(of member: Int, _ stage: Stage) -> [UInt8] {
+    HandMadeSection(base: 0, end: 1, entries: [Samples.entry("key", "value", at: 1)])
+      .bytes(stage.key(member))
+  }
+
+  @Test func `one observer gets one hint for the changes of 20 ms`() {
+    var stage = Stage(6)
+    for member in 1..<4 { Self.push(Self.change(of: member, stage), to: &stage) }
+    stage.run(for: .milliseconds(100))
+    let sent = stage.packets(.push).map {
+      Array($0.bytes[(PacketHeader.size + PushHeader.size)...])
+    }
+    #expect(sent == [Self.hint(1..<4, stage)])
+  }
+
+  @Test(arguments: [2, 3])
+  func `a hint leads to a pull only if a push stays away`(arrivalCount: Int) {
+    var stage = Stage(6)
+    Self.push(Self.hint(1..<4, stage), to: &stage)
+    stage.run(for: .milliseconds(2))
+    for member in 1...arrivalCount { Self.push(Self.change(of: member, stage), to: &stage) }
+    stage.run(for: .milliseconds(8))
+    #expect(stage.engine.metrics.pullsOut == 3 - arrivalCount)
+  }
+
+  @Test func `a gap that nobody fills is pulled a limited number of times`() {
+    var stage = Stage(6)
+    Self.push(Self.hint(1..<2, stage), to: &stage)
+    stage.run(for: .seconds(20))
+    #expect(stage.engine.metrics.pullsOut == Gaps.attemptLimit)
+  }
+}
