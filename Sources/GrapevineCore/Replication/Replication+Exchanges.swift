@@ -51,9 +51,8 @@ extension Replication {
       flow.addGap(hint, from: peer, .answer, now: node.clock)
     }
     // A writer doesn't see its own link drop a push, but the pulls that follow.
-    if result.isPull, !links.isPeerFull, let version = result.confirmedVersion {
+    if result.isPull, !links.isPeerFull, result.confirmedVersion != nil {
       flow.link.evidence.recordLoss()
-      writes.recordLoss(after: version, node)
     }
     if result.hasBacklog {
       if hasBacklog { flow.detachment.recordBacklog(at: node.clock) }

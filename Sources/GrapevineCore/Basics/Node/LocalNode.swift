@@ -108,6 +108,7 @@ extension LocalNode {
   var endpoint: Endpoint { members.endpoint(inSlot: slot) }
 
   /// The version of this node's latest change.
+  @inline(__always)
   var ownVersion: Version { members.state(slot).version }
 
   /// Whether the node has given up its name, and no longer sends or handles anything.

@@ -107,11 +107,7 @@ struct PullAnswers: Sendable {
     for peer: MemberKey,
     _ node: inout LocalNode
   ) -> Delta.Flags {
-    var others = missing.filter { !$0.isAboutMembership }
-    node.random.shuffle(&others)
-    // Statuses come first. One change precedes the new members, which a full peer would refuse.
-    var queue = missing.filter { $0.needsStatus && !$0.needsIdentity } + others.prefix(1)
-    queue += missing.filter(\.needsIdentity) + others.dropFirst()
+    var queue = Self.ordered(missing, &node)
     var share = max(Self.minimumShare, packer.capacity / max(1, queue.count))
     if node.injectedFaults.fires(at: .shortShares) { share = 64 }
     var (flags, index, missCount): (Delta.Flags, Int, Int) = ([], 0, 0)
@@ -138,6 +134,24 @@ struct PullAnswers: Sendable {
       }
     }
     return index < queue.count || missCount > 0 ? flags.union(.more) : flags
+  }
+
+  /// Returns the statuses first, then the new members, and the changes in a random order.
+  private static func ordered(_ missing: [PendingSection], _ node: inout LocalNode)
+    -> [PendingSection]
+  {
+    guard missing.count > 1 else { return missing }
+    var (queue, changes): ([PendingSection], [PendingSection]) = (
+      [], missing.filter { !$0.isAboutMembership }
+    )
+    node.random.shuffle(&changes)
+    queue.reserveCapacity(missing.count)
+    queue += missing.lazy.filter { $0.needsStatus && !$0.needsIdentity }
+    // One change precedes the new members, which a peer at its member limit would refuse.
+    queue += changes.prefix(1)
+    queue += missing.lazy.filter(\.needsIdentity)
+    queue += changes.dropFirst()
+    return queue
   }
 
   /// Returns whether no other stream is being served.

@@ -34,7 +34,7 @@ struct SectionPacker {
     }
     guard packets.count < packetLimit else { return .bufferFull }
     var packet: [UInt8] = []
-    packet.reserveCapacity(128)
+    packet.reserveCapacity(packets.isEmpty ? 128 : size)
     let outcome = write(to: &packet, size: size)
     if !packet.isEmpty { packets.append(packet) }
     return outcome == .bufferFull ? addPieces(&pending, of: record, now: now) : outcome

@@ -11,8 +11,8 @@ struct StatePush: Sendable {
   private var base: Version?
   /// The version before the first change that may still wait at its collectors.
   private var submittedBase: Version?
-  /// The lowest version after which members have lately had to pull this node's changes.
-  private var loss: (base: Version, until: Instant) = (0, .zero)
+  /// The versions at the start of the last two periods of `rewindTime`, and when the last began.
+  private var checkpoints: (older: Version, newer: Version, at: Instant) = (.max, .max, .zero)
   /// Whether an unpushed change concerns locks or roles, and so must reach detached members too.
   private var isUrgent: Bool = false
   /// Whether members may lag behind this node even in a quiet cluster, because of a large change.
@@ -31,6 +31,8 @@ struct StatePush: Sendable {
   private static var bytesPerChange: Int { 200 }
   /// The maximum number of further copies under packet loss.
   private static var spareCopyLimit: Int { 3 }
+  /// How long it takes to notice a full link.
+  private static var rewindTime: TimeAmount { .milliseconds(750) }
   /// How long a detached node gathers its changes, to send fewer packets.
   private static var uploadPause: TimeAmount { .milliseconds(50) }
 
@@ -61,15 +63,12 @@ struct StatePush: Sendable {
     submittedBase = submittedBase.map { max($0, version) }
   }
 
-  mutating func recordLoss(after version: Version, _ node: borrowing LocalNode) {
-    guard node.clock >= loss.until || version <= loss.base else { return }
-    loss = (version, node.clock.advanced(by: 2 * LinkEvidence.fullQueue.time))
-  }
-
-  /// Begins an upload with the changes that the full link has dropped, so that few pull them.
+  /// Begins an upload with the latest changes, because the full link has probably dropped some.
   mutating func beginUpload(_ trees: Trees, _ node: inout LocalNode) {
-    guard node.clock < loss.until, loss.base < node.ownVersion else { return }
-    upload.add(since: loss.base)
+    guard node.clock.since(checkpoints.at) < 2 * Self.rewindTime,
+      checkpoints.older < node.ownVersion
+    else { return }
+    upload.add(since: checkpoints.older)
     continueUpload(trees, &node)
   }
 
@@ -124,6 +123,9 @@ struct StatePush: Sendable {
     }
     guard base < version else { return }
     lastFlushAt = node.clock
+    if case let age = node.clock.since(checkpoints.at), age >= Self.rewindTime {
+      checkpoints = (age < 2 * Self.rewindTime ? checkpoints.newer : base, base, node.clock)
+    }
     let isQuiet = trees.link == .free && !isBusy(node)
     if isUrgent, !isQuiet || !trees.detached.isEmpty || hasOffered { preview.start(trees, &node) }
     guard trees.link != .full else {

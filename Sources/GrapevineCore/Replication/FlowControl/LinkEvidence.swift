@@ -74,6 +74,9 @@ package struct LinkEvidence: Sendable {
     return paths[index].roundTrip.record(time, allowance: Self.longDelay, now: now)
   }
 
+  /// Frees the link, because the pushes that loaded it have stopped.
+  mutating func recordIdleness() { loadedUntil = .zero }
+
   /// Starts afresh with a loaded link, so that a node that attaches itself adds load gradually.
   mutating func restart(now: Instant) {
     for index in paths.indices { paths[index].hasQueue = false }

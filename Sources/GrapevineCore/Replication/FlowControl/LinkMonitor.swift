@@ -22,6 +22,8 @@ package struct LinkMonitor: Sendable {
   /// The bytes of pushes, in and out, that cause a ping.
   static var sizePerPing: Int { 8_192 }
   package static var pingPause: TimeAmount { .milliseconds(40) }
+  /// The time without a ping after which the pushes count as stopped.
+  private static var idleTime: TimeAmount { .seconds(1) }
   /// The time after which a ping counts as lost.
   private static var pingLifetime: TimeAmount { .seconds(5) }
 
@@ -72,6 +74,7 @@ package struct LinkMonitor: Sendable {
       recordTraffic(size: Self.sizePerPing, &node)
     }
     lastRound = (node.members.membershipChanges, isStable)
+    if node.clock.since(nextPingAt) > Self.idleTime { evidence.recordIdleness() }
     while let ping = pings.first, node.clock.since(ping.sentAt) > Self.pingLifetime {
       node.acks.remove(pings.removeFirst().sequence)
     }

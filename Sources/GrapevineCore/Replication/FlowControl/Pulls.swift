@@ -108,7 +108,7 @@ struct Pulls: Sendable {
       if showsLoss, pull.hasProgress || pull.unfinished != nil || pull.end == nil {
         link.recordLoss()
       }
-      finish(pull, detached, &node)
+      finish(pull, route, detached, &node)
     }
     sweep.endRests(now: node.clock)
     while hasRoom(node.members), let plan = nextPlan(neighbors, &node),
@@ -182,7 +182,12 @@ struct Pulls: Sendable {
   }
 
   /// Learns from a pull that was answered or has timed out, and continues its gaps.
-  private mutating func finish(_ pull: Pull, _ detached: DetachedMembers, _ node: inout LocalNode) {
+  private mutating func finish(
+    _ pull: Pull,
+    _ route: Route,
+    _ detached: DetachedMembers,
+    _ node: inout LocalNode
+  ) {
     let hasGrown = pull.unfinished?.offset ?? 0 > pull.plan.offset
     let hasProgress = pull.hasProgress || hasGrown
     let wasResponsive = failures.isResponsive(pull.plan.peer, node.members)
@@ -206,7 +211,9 @@ struct Pulls: Sendable {
       window.recordTimeout(sentAt: pull.sentAt, node)
     }
     let due = node.clock.advanced(by: pause)
-    gaps.retry(pull.plan, at: due, inVain: !hasProgress, detached, &node)
+    // The peer has the change, and its stream only waits for the current download.
+    let isQueued = route == .stream && pull.end?.flags.contains(.stream) == true
+    gaps.retry(pull.plan, at: due, inVain: !hasProgress && !isQueued, detached, &node)
     if let prefix = pull.unfinished, prefix.offset > 0 { gaps.resume(prefix) }
   }
 
