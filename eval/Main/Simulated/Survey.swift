@@ -49,7 +49,10 @@ final class Survey: Sendable {
     ])
     outcome.lines =
       LimitPlot.lines(reports.map { ($0.delay.milliseconds, $0.cluster.delayLimit.milliseconds) })
-      + list("the slowest, for their limit:", reports.sorted { $0.lateness > $1.lateness })
+      + list(
+        "the slowest for their limit, by the delay of 19 in 20 writes:",
+        reports.sorted { $0.lateness > $1.lateness }
+      )
       + list("over the budget:", costly.sorted { $0.packets > $1.packets })
       + [""] + TextTable.lines(outcome.figures.map { [$0.name, $0.value.line] })
     outcome.add(["results": reports.map(Self.json)])
@@ -98,7 +101,8 @@ final class Survey: Sendable {
       "seed": cluster.seed, "nodes": cluster.size, "trip_ms": cluster.trip.milliseconds,
       "jitter_percent": cluster.jitterPercent, "regions": cluster.regionCount,
       "loss": Double(cluster.lossPerMille) / 1_000, "writes_per_second": report.writeRate,
-      "writers": cluster.writerCount, "burst": cluster.burstLength,
+      "steady_writes_per_second": cluster.rate, "writers": cluster.writerCount,
+      "burst": cluster.burstLength,
       "value_size": cluster.valueSize, "broadcasts_per_second": cluster.broadcastRate,
       "trouble": cluster.trouble?.rawValue, "delay_ms": report.delay.milliseconds,
       "limit_ms": cluster.delayLimit.milliseconds, "packets": report.packets,

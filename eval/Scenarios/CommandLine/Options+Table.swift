@@ -22,7 +22,7 @@ extension Options {
     Row("--nodes N", "The number of nodes.")
       .remark(for: .sync, "it includes the new node.")
       .remark(for: .report, "it is the size of the largest cluster.")
-      .remark(for: .survey, "no cluster is larger.")
+      .remark(for: .survey, "it is the largest size, from 3 to 1000.")
       .accepts("a whole number from 2 to 100000, for simulate 1 to 1000") { options, value in
         let range = options.scenario == .simulate ? 1...1_000 : 2...100_000
         options.givenNodes = try ValueText.count(value.text()).validated(range.contains)
@@ -39,6 +39,7 @@ extension Options {
         for: Scenario.allCases.filter { !(Scenario.fixed + Scenario.seededTrials).contains($0) }
       ),
     Row("--runs N", "How many times to repeat the measurement.")
+      .remark(for: .survey, "it is the number of clusters.")
       .count(\.givenRuns, 1...100_000).describingDefault { "\($0.runs)" }.only(
         for: Scenario.withRuns
       ),

@@ -118,9 +118,10 @@ extension Scenario {
     loss, writes and broadcasts, and perhaps one member in trouble. No link is full. 19 of 20 \
     writes must reach all healthy members within three one-way trips plus 30 ms, or twice that \
     under loss. A node may send 300 packets and 70 kB a second, and more for large values or over \
-    640 writes. The survey fails if over 1 % of the clusters are late or over that budget. It also \
-    fails if one takes three times its limit, if a healthy node detaches itself, or if a member \
-    never catches up. The worst clusters are printed with the command that repeats each.
+    640 writes a second. The survey fails if over 1 % of the clusters are late or over that \
+    budget. It also fails if one takes three times its limit, if a healthy node takes its link for \
+    full (a detachment), or if a member never catches up. The worst clusters are printed with the \
+    command that repeats each.
     """,
     .simulateMessages: """
     Runs the production engine in a simulator, with one seed per run, starting at --seed. Nodes \

@@ -74,10 +74,10 @@ package struct OrdinaryCluster: Sendable, Hashable {
     func tenths(_ count: Int) -> String { "\(count / 10).\(count % 10)" }
     let parts: [String?] = [
       "\(size) members", regionCount > 1 ? "\(regionCount) regions" : nil,
-      "\(tenths(Int(trip / .microseconds(100)))) ms",
+      "\(tenths(Int(trip / .microseconds(100)))) ms one way",
       jitterPercent > 0 ? "\(jitterPercent) % jitter" : nil,
       lossPerMille > 0 ? "\(tenths(lossPerMille)) % loss" : nil,
-      rate > 0 ? "\(rate) writes/s by \(writerCount)" : "only rare writes",
+      rate > 0 ? "\(rate) steady writes/s by \(writerCount)" : "only rare writes",
       burstLength > 1 ? "bursts of \(burstLength)" : nil, "\(valueSize) bytes",
       broadcastRate > 0 ? "\(broadcastRate) broadcasts/s" : nil,
       trouble.map { "one \($0.rawValue)" },
