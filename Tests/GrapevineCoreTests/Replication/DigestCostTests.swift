@@ -113,7 +113,7 @@ import Testing
       while !reader.isAtEnd { keys.append(try Section.read(packet.span, &reader).key) }
       return keys
     }
-    #expect(keys.last?.first == MemberKey(known))
+    #expect(keys.first?.contains(MemberKey(known)) == true)
   }
 
   @Test func `repeated suspicions of many members cause one ping each, a few at a time`() {

@@ -136,7 +136,7 @@ struct PullAnswers: Sendable {
     return index < queue.count || missCount > 0 ? flags.union(.more) : flags
   }
 
-  /// Returns the statuses first, then the new members, and the changes in a random order.
+  /// Returns the statuses first, and then new members and random changes in turn.
   private static func ordered(_ missing: [PendingSection], _ node: inout LocalNode)
     -> [PendingSection]
   {
@@ -147,10 +147,13 @@ struct PullAnswers: Sendable {
     node.random.shuffle(&changes)
     queue.reserveCapacity(missing.count)
     queue += missing.lazy.filter { $0.needsStatus && !$0.needsIdentity }
-    // One change precedes the new members, which a peer at its member limit would refuse.
-    queue += changes.prefix(1)
-    queue += missing.lazy.filter(\.needsIdentity)
-    queue += changes.dropFirst()
+    // A peer at its member limit refuses all new members, so they must not fill the answer.
+    var rest = changes[...]
+    for member in missing where member.needsIdentity {
+      queue.append(member)
+      if let change = rest.popFirst() { queue.append(change) }
+    }
+    queue += rest
     return queue
   }
 
