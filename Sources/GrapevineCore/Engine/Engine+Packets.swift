@@ -84,7 +84,10 @@ extension Engine {
     // During a flood of updates, ignore early heartbeats unless this node lacks many members.
     let isFarAhead =
       heartbeat.memberCount - node.members.count > node.configuration.catchUpThreshold
-    guard heartbeat.isScheduled || isFarAhead || !isFlooded else { return }
+    // An unknown sender may have no other way to this node, and may take the same locks meanwhile.
+    guard heartbeat.isScheduled || isFarAhead || !isFlooded || !node.members.contains(peer) else {
+      return
+    }
     // The return of the peer, or the refutation of a suspect, may depend on this exchange.
     let isUrgent = detector.suspicions.count > 0 || !node.members.isLive(peer)
     let isPeerFarBehind = replication.handleMismatch(

@@ -3,6 +3,19 @@ import Testing
 
 /// Tests a membership push limit that is small compared to the fanout.
 struct PushBudgetTests {
+  @Test func `a node that rations its pushes still answers the heartbeat of an unknown node`() {
+    var stage = Stage(3)
+    var (claim, heartbeat): ([UInt8], [UInt8]) = ([Delta.Flags.final.rawValue], [])
+    claim += FakePeer.section(of: stage.engine.localID, MemberStatus(incarnation: 0, state: .down))
+    Heartbeat(fingerprint: 1, memberCount: 4, isScheduled: false).write(to: &heartbeat)
+    // The refutation uses most of the budget.
+    stage.send(0, .delta, claim)
+    stage.send(0, .heartbeat, heartbeat)
+    #expect(stage.packets(.digest).isEmpty)
+    stage.hear(FakePeer().packet(.heartbeat, heartbeat))
+    #expect(stage.packets(.digest).count == 1)
+  }
+
   @Test(arguments: [2, 8, 16])
   func `an idle node is not rate-limited, whatever its fanout`(fanout: Int) throws {
     var configuration = Stage.wide
