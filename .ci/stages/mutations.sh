@@ -9,10 +9,11 @@ tests_notice() {
   echo "$1: $2 fail"
 }
 
-# One of 200 seeds must fail with the mutation $1: by a violation, a lack of convergence, or a trap.
+# One of the 200 seeds from $2 on must fail with the mutation $1: by a violation, a lack of
+# convergence, or a trap.
 seeds_notice() {
   local status=0 log=$results/mutation
-  bounded "$program" simulate --fault "$1" --seed 0 --seeds 200 >"$log" 2>&1 || status=$?
+  bounded "$program" simulate --fault "$1" --seed "$2" --seeds 200 >"$log" 2>&1 || status=$?
   grep -aq '^failed: seed' "$log" || fail "200 seeds did not catch $1 (status $status)"
   ((status == 1 || status == 3 || status > 128)) || fail "$1 ended with status $status"
   echo "$1: $(grep -aA 1 -m 1 '^failed: seed' "$log" | cut -c 1-120 | paste -sd ' ')"
@@ -61,8 +62,11 @@ notice() {
     tests_notice "$mutation" LeaseTests
   elif [[ $mutation == message-* ]]; then
     trials_notice "$mutation" "${promises[$mutation]}" simulate-messages --runs 30
+  elif [[ $mutation == load-never-shares ]]; then
+    # Few seeds have enough writes to exceed the budget without sharing.
+    seeds_notice "$mutation" 390
   else
-    seeds_notice "$mutation"
+    seeds_notice "$mutation" 0
   fi
 }
 
