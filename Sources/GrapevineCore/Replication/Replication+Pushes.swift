@@ -93,7 +93,7 @@ extension Replication {
       // A piece has made progress only if it has completed its section.
       var size = section.state?.entries.count ?? 0
       if case .piece(let piece) = section.signal { size = piece.totalSize }
-      writes.recordChanges(1, size: size, now: node.clock)
+      writes.recordChange(size: size, now: node.clock)
       hints.add(section.key, isRepair: false, flow.state(at: node.clock), &node)
     }
     // A detached node pulls all members in turn anyway.

@@ -15,6 +15,14 @@ import Testing
     #expect(report.staleness.percentile(99) <= 50 && report.settlingTime != nil)
   }
 
+  @Test(.slow, arguments: [20, 160])
+  func `a small cluster keeps the budget for packets under loss`(rate: Int) throws {
+    var load = WriteLoad()
+    (load.size, load.writerCount, load.rate, load.seconds) = (8, 4, rate, 20)
+    load.conditions.loss = .percent(2)
+    #expect(try load.run(seed: 1).packets <= 300)
+  }
+
   @Test(.slow) func `one busy writer sends no more than a few times what the others do`() throws {
     var load = WriteLoad()
     (load.size, load.writerCount, load.rate, load.valueSize) = (16, 1, 100, 1_000)

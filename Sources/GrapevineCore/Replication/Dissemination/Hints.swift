@@ -10,8 +10,8 @@ struct Hints: Sendable {
   private var wideCount: Int = 0
   private(set) var dueAt: Instant = .never
 
-  /// How long a hint gathers changes on a free link.
-  private static var delay: TimeAmount { .milliseconds(20) }
+  /// How long a hint gathers changes on a free link; that covers two pushes of a busy collector.
+  private static var delay: TimeAmount { .milliseconds(25) }
   /// The maximum number of hints in an interval that go to all observers.
   private static var wideLimit: Int { 4 }
 

@@ -22,6 +22,8 @@ struct StatePush: Sendable {
   private var lastFlushAt: Instant?
   /// Loses a token for each change in the cluster, and gains as many as a quiet cluster may have.
   private var quietness: TokenBucket
+  /// When this node last pushed or received a change.
+  private var lastChangeAt: Instant = .zero
 
   /// The size of a change above which it is offered instead of pushed, in bytes.
   static var sizeLimit: Int { 18_000 }
@@ -52,9 +54,10 @@ struct StatePush: Sendable {
       && !Mutation.loadNeverShares.isEnabled
   }
 
-  /// Counts changes toward a busy cluster.
-  mutating func recordChanges(_ count: Int, size: Int, now: Instant) {
-    let count = count + size / Self.bytesPerChange
+  /// Counts a change toward a busy cluster.
+  mutating func recordChange(size: Int, now: Instant) {
+    lastChangeAt = now
+    let count = 1 + size / Self.bytesPerChange
     _ = quietness.consume(min(count, quietness.available(now: now)), now: now)
   }
 
@@ -135,7 +138,8 @@ struct StatePush: Sendable {
     guard let packets = Self.pack(since: base, node) else {
       return offer(isShared: !isUrgent, trees, &node)
     }
-    recordChanges(1, size: packets.reduce(0) { $0 + $1.count }, now: node.clock)
+    let (size, silence) = (packets.reduce(0) { $0 + $1.count }, node.clock.since(lastChangeAt))
+    recordChange(size: size, now: node.clock)
     for packet in packets {
       if isUrgent {
         trees.start(packet, count: packets.count > 1 ? 1 : trees.network.treeCount(node), &node)
@@ -145,14 +149,21 @@ struct StatePush: Sendable {
         submittedBase = nil
       }
     }
-    if isQuiet, !isUrgent, packets.count == 1 { sendSpareCopies(of: packets[0], trees, &node) }
+    guard isQuiet, !isUrgent, !node.prefersContacts, size < Self.bytesPerChange,
+      let packet = packets.first
+    else { return }
+    sendSpareCopies(of: packet, after: silence, trees, &node)
   }
 
-  /// Adds a copy for each missed heartbeat, if the change is small and the only one just now.
-  private func sendSpareCopies(of packet: [UInt8], _ trees: Trees, _ node: inout LocalNode) {
-    guard !node.prefersContacts, quietness.available(now: node.clock) >= quietness.capacity - 1
-    else { return }
+  /// Adds a copy for each missed heartbeat, but no more pushes than a busy collector would send.
+  private func sendSpareCopies(
+    of packet: [UInt8],
+    after silence: TimeAmount,
+    _ trees: Trees,
+    _ node: inout LocalNode
+  ) {
     for rank in 0..<min(trees.network.missed, Self.spareCopyLimit) {
+      guard (rank + 1) * Collector.delay <= silence else { return }
       let lane = Lane(ofRank: rank, count: trees.laneCount(node))
       trees.share(packet, turn: collector.turn, in: lane, &node)
     }

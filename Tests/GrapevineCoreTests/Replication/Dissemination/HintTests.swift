@@ -19,7 +19,7 @@ struct HintTests {
       .bytes(stage.key(member))
   }
 
-  @Test func `one observer gets one hint for the changes of 20 ms`() {
+  @Test func `one observer gets one hint for the changes of 25 ms`() {
     var stage = Stage(6)
     for member in 1..<4 { Self.push(Self.change(of: member, stage), to: &stage) }
     stage.run(for: .milliseconds(100))
