@@ -39,10 +39,9 @@ extension Replication {
     _ network: NetworkHealth,
     _ node: inout LocalNode
   ) -> Version? {
-    let (links, queuedSize) = (flow.links(to: peer, at: node.clock), node.outbox.packets.size)
-    let hasBacklog = writes.upload.backlog != nil
-    antiEntropy.answers.uploaded = writes.upload.pass
-    defer { antiEntropy.answers.uploaded = nil }
+    var links = flow.links(to: peer, at: node.clock)
+    links.upload = writes.upload.pass
+    let (hasBacklog, queuedSize) = (writes.upload.backlog != nil, node.outbox.packets.size)
     let result = antiEntropy.handleDigest(bytes, start, from: peer, at: source, links, &node)
     // A paced exchange never leads to a stream. If it has brought nothing, a pull has to.
     if !links.areFree, links.own != .full, let entry = result.stalled, entry.progress.version < .max

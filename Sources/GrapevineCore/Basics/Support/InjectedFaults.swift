@@ -14,6 +14,8 @@ package struct InjectedFaults: Sendable {
     case eagerStream = "eager-stream"
     /// A stream sends a whole snapshot although the missing entries would be enough.
     case eagerSnapshot = "eager-snapshot"
+    /// A delta lists members in random order.
+    case randomRotation = "jumpy-rotation"
     /// A digest is limited to a few fingerprints.
     case coarseDigest = "coarse-digest"
     /// A digest gets no reply.
@@ -42,7 +44,7 @@ package struct InjectedFaults: Sendable {
     /// The site fires once in this many calls on average; more disruptive sites fire less often.
     package var rarity: UInt64 {
       switch self {
-      case .shortShares, .coarseDigest, .eagerSnapshot, .repeatedVersionRequest,
+      case .shortShares, .randomRotation, .coarseDigest, .eagerSnapshot, .repeatedVersionRequest,
         .needlessChallenge, .eagerCatchUp:
         4
       case .singlePacket, .eagerStream, .ignoredDigest, .prunedPush, .busyListener, .staleRings,
@@ -90,9 +92,6 @@ package struct InjectedFaults: Sendable {
     counts[Self.index(of: site)] += 1
     return true
   }
-
-  /// Returns a random number for a site that needs one.
-  mutating func randomNumber() -> UInt64 { random.next() }
 
   private static func index(of site: Site) -> Int { Site.allCases.firstIndex(of: site) ?? 0 }
   private static func bit(of site: Site) -> UInt32 { 1 << UInt32(index(of: site)) }

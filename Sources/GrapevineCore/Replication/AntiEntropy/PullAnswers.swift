@@ -1,8 +1,6 @@
 /// Sends a peer what its pull or its digest shows that it lacks.
 struct PullAnswers: Sendable {
   var transfers: Transfers = Transfers()
-  /// This node's state as its upload sends it; newer entries would make a peer skip its last keys.
-  var uploaded: MemberRecord?
   /// The time until which the last stream that this node has offered may still be opened.
   var streamExpectedUntil: Instant = .zero
 
@@ -32,7 +30,7 @@ struct PullAnswers: Sendable {
     // A stream is faster for much data, but fills the queue of a link that is already full.
     var flags: Delta.Flags =
       isPaced || !Self.needsStream(diff, node)
-      ? pack(diff.missing, into: &packer, for: peer, &node) : .stream
+      ? pack(diff.missing, into: &packer, for: peer, links, &node) : .stream
     let rest = packer.packets.dropFirst(
       isResumed ? (pull.offset ?? 0) / (size - Piece.overhead) : 0
     )
@@ -69,7 +67,7 @@ struct PullAnswers: Sendable {
     let limit = isShort ? 1 : max(1, min(count, quota / node.configuration.maximumPacketSize))
     // Only a pull shows that the peer knows pieces.
     var packer = SectionPacker(size: Self.room(within: quota, node), packetLimit: limit)
-    var flags = pack(missing, into: &packer, for: peer, &node)
+    var flags = pack(missing, into: &packer, for: peer, links, &node)
     if needsStream { flags.insert(.stream) }
     if diff.omittedCount > 0 { flags.insert(.more) }
     if !links.areFree { flags = [] }
@@ -105,6 +103,7 @@ struct PullAnswers: Sendable {
     _ missing: [PendingSection],
     into packer: inout SectionPacker,
     for peer: MemberKey,
+    _ links: Links,
     _ node: inout LocalNode
   ) -> Delta.Flags {
     var queue = Self.ordered(missing, &node)
@@ -116,8 +115,8 @@ struct PullAnswers: Sendable {
       index += 1
       guard let slot = node.members.slot(of: item.key) else { continue }
       var record = node.members[slot]
-      if let uploaded, uploaded.key == item.key, uploaded.state.continues(item.replica) {
-        record.state = uploaded.state
+      if let upload = links.upload, upload.key == item.key, upload.state.continues(item.replica) {
+        record.state = upload.state
       }
       record.state = transfers.state(for: item, of: peer) ?? record.state
       let start = packer.packets.count
@@ -154,6 +153,7 @@ struct PullAnswers: Sendable {
       if let change = rest.popFirst() { queue.append(change) }
     }
     queue += rest
+    if node.injectedFaults.fires(at: .randomRotation) { node.random.shuffle(&queue) }
     return queue
   }
 

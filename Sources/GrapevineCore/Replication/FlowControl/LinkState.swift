@@ -12,6 +12,8 @@ package enum LinkState: Sendable {
 struct Links: Sendable {
   let own: LinkState
   let isPeerFull: Bool
+  /// The state that this node's full link is sending; newer entries would make the peer skip keys.
+  var upload: MemberRecord?
 
   var areFree: Bool { own == .free && !isPeerFull }
 }
