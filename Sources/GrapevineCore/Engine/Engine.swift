@@ -134,7 +134,7 @@ extension Engine {
     heartbeats.beginRound(&node)
     statuses.beginRound()
     // Acks are rare, so decay the estimate. Otherwise one slow ack would inflate timeouts forever.
-    node.roundTrip -= node.roundTrip / 64
+    node.pingTimes.decay()
     node.connections.beginRound(interval: node.interval)
     for key in node.expireMembers() { forgetMember(key) }
     heartbeats.recordMemberCount(node.members.count)

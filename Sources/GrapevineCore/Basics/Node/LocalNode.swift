@@ -16,10 +16,8 @@ package struct LocalNode: Sendable {
   var phase = Phase.active
   var clock: Instant
   var random: Xoshiro256
-  /// The estimated round-trip time.
-  ///
-  /// It rises immediately after a slow ack, and decays gradually with faster acks and over time.
-  var roundTrip = TimeAmount.zero
+  /// The round trips of pings to any member.
+  var pingTimes: RoundTrip = RoundTrip()
   /// The faults that a simulation injects; empty in production.
   var injectedFaults = InjectedFaults()
 
@@ -120,6 +118,10 @@ extension LocalNode {
 
 // MARK: Timeouts
 extension LocalNode {
+  /// The longest round trip to expect.
+  @inline(__always)
+  var roundTrip: TimeAmount { pingTimes.peak ?? .zero }
+
   /// How long to wait for an answer before suspecting a member.
   ///
   /// The round trip is capped, so that a peer that always answers at the last moment can't raise
@@ -138,7 +140,7 @@ extension LocalNode {
 
   /// Updates the round-trip estimate with the time from a ping to its ack.
   mutating func recordRoundTrip(_ elapsed: TimeAmount, to peer: MemberKey) {
-    roundTrip = max(elapsed, roundTrip.eighth * 7 + elapsed.eighth)
+    pingTimes.record(elapsed, now: clock)
     if let slot = members.slot(of: peer) { members.recordRoundTrip(slot, elapsed) }
   }
 

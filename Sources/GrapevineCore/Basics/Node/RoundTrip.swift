@@ -22,7 +22,7 @@ package struct RoundTrip: Sendable {
     -> TimeAmount
   {
     var base = min(base ?? time, time)
-    peak = max(time, peak.map { $0 - $0.sixteenth + time.sixteenth } ?? .zero)
+    peak = max(time, peak.map { $0.eighth * 7 + time.eighth } ?? .zero)
     longSpell = (min(longSpell.start, now), min(longSpell.shortest, time))
     if time - base < max(Self.noise, allowance) {
       longSpell = (.never, .max)
@@ -32,4 +32,7 @@ package struct RoundTrip: Sendable {
     self.base = base
     return time - base
   }
+
+  /// Lowers the peak a little without an answer.
+  mutating func decay() { peak = peak.map { $0 - $0 / 64 } }
 }
