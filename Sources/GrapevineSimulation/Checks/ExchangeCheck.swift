@@ -17,7 +17,7 @@ package final class ExchangeCheck: Check {
   /// All nodes share these counts, because the simulation drains one node's outputs at a time.
   private var counts = [Int](repeating: 0, count: PacketKind.allCases.count + 1)
   private var packets: [(target: Endpoint, size: Int)] = []
-  /// The same for each ``PacketRole``.
+  /// The same for each ``PacketRole``; shared pushes count in bytes.
   private var roleCounts: [Int] = Array(repeating: 0, count: PacketRole.allCases.count)
   /// The members that joined during the last input.
   private var newMembers: [MemberKey] = []
@@ -54,7 +54,7 @@ package final class ExchangeCheck: Check {
     guard !packet.isChannelPacket else { return }
     packets.append((target, packet.count))
     if let role = PacketRole(packet) {
-      roleCounts[role.rawValue] += 1
+      roleCounts[role.rawValue] += role == .sharedPush ? states[node].limits.charge(for: packet) : 1
       guard role == .statusPush else { return }
     }
     counts[Int(packet.kind?.rawValue ?? 0)] += 1
@@ -105,7 +105,8 @@ package final class ExchangeCheck: Check {
     for role in PacketRole.allCases {
       let count = role == .statusPush ? states[node].statusPushes.count : roleCounts[role.rawValue]
       let limit = limits.limit(of: role, after: input, load)
-      if count > limit { fail(node, "sent \(count) packets as \(role): \(limit) are allowed") }
+      let unit = role == .sharedPush ? "bytes" : "packets"
+      if count > limit { fail(node, "sent \(count) \(unit) as \(role): \(limit) are allowed") }
     }
     // The pings that measure the link come on top, but only after a pause.
     let ping = Int(PacketKind.ping.rawValue)
@@ -170,8 +171,10 @@ extension ExchangeCheck {
     let observerCount: Int
     let interval: TimeAmount
     let pushLimit: Int
-    /// The number of packets in one shared push, which may go to every member.
-    let sharedPush: Int
+    let packetSize: Int
+
+    /// The bytes of one shared push, which may go to every member if it is small.
+    var sharedPush: Int { fanout * packetSize }
 
     init(_ configuration: GossipConfiguration) {
       burst = configuration.burst
@@ -184,8 +187,11 @@ extension ExchangeCheck {
       observerCount = configuration.observerCount
       interval = TimeAmount(configuration.interval)
       pushLimit = configuration.pushLimit
-      sharedPush = fanout * configuration.maximumPacketSize / Trees.overhead
+      packetSize = configuration.maximumPacketSize
     }
+
+    /// Returns the bytes that a shared push counts for; a tree may be four times `fanout` wide.
+    func charge(for packet: [UInt8]) -> Int { min(packet.count, packetSize / 4) }
 
     /// Returns the limit for one input, or for two intervals in the case of status pushes.
     func limit(of role: PacketRole, after input: Input, _ load: Load) -> Int {

@@ -129,6 +129,25 @@ extension Lie {
       guard simulation.violation == nil else { return }
       simulation.pretend(sending: packets, to: target, from: 1, answering: .digest)
     },
+    Lie(ExchangeCheck.self, "a large shared push goes to more than 32 members") { simulation in
+      let (key, target) = (MemberKey(simulation.engine(at: 1).localID), simulation.endpoint(of: 2))
+      var body: [UInt8] = []
+      PushHeader(hops: 2, arc: Arc(lower: key, upper: key)).write(to: &body)
+      while body.count < 600 { Signal.turn(0).writeSection(of: key, to: &body) }
+      for count in [32, 33] {
+        #expect(simulation.violation == nil)
+        let packets = [[UInt8]](repeating: simulation.packet(.push, body: body), count: count)
+        simulation.pretend(sending: packets, to: target, from: 1, answering: .push)
+      }
+    },
+    Lie(ExchangeCheck.self, "a call makes a node send a hint") { simulation in
+      let key = MemberKey(simulation.engine(at: 1).localID)
+      var body: [UInt8] = []
+      PushHeader(hops: 1, arc: Arc(lower: key, upper: key)).write(to: &body)
+      body += Hint.section(naming: [Hint(key: key, version: 1)])
+      let packet = simulation.packet(.push, body: body)
+      simulation.pretend(sending: [packet], to: simulation.endpoint(of: 2), from: 1)
+    },
     Lie(ExchangeCheck.self, "a stranger gets more than eight times what it sent") { simulation in
       // Use well-formed packets, so that they pass if the codec check samples them.
       var body: [UInt8] = [0]

@@ -5,7 +5,7 @@ extension Trees {
   /// The multiple of `pushFanout` up to which a tree widens to reach all members in two hops.
   private static var wideningLimit: Int { 4 }
   /// The bytes of a shared push besides its changes, with the headers of IP and UDP.
-  package static var overhead: Int {
+  private static var overhead: Int {
     28 + PacketHeader.size + PushHeader.size + Signal.turnSectionSize
   }
 
