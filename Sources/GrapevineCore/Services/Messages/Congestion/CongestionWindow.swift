@@ -4,7 +4,7 @@
 /// poll have left the network, whether delivered or lost. The window therefore needs no per-packet
 /// acknowledgements, and all channels can share it. Like TCP Vegas, the algorithm aims for a small
 /// backlog in the queue of the bottleneck link.
-struct CongestionWindow: Sendable {
+package struct CongestionWindow: Sendable {
   private var size = Self.initialSize
   private var sent: UInt64 = 0
   private var drained: UInt64 = 0
@@ -49,7 +49,9 @@ struct CongestionWindow: Sendable {
   /// The queueing delay at which the window shrinks even without loss, to keep heartbeats on time.
   private static var delayLimit: TimeAmount { .milliseconds(100) }
 
-  var hasCapacity: Bool {
+  package init() {}
+
+  package var hasCapacity: Bool {
     sent - drained < (sent < slowdownEnd ? size / 4 : size)
       || Mutation.messageIgnoresCongestion.isEnabled
   }
@@ -66,12 +68,12 @@ struct CongestionWindow: Sendable {
     count * Self.minimumCharge * roundTrip / Int(size)
   }
 
-  mutating func recordPackets(_ count: Int, ofSize packetSize: Int) {
+  package mutating func recordPackets(_ count: Int, ofSize packetSize: Int) {
     sent += UInt64(count * max(packetSize, Self.minimumCharge))
     if !hasCapacity { limitedUpTo = sent }
   }
 
-  mutating func recordPoll(_ clock: Instant) {
+  package mutating func recordPoll(_ clock: Instant) {
     guard sent > polls.last?.sent ?? drained else { return }
     if polls.count == Self.pollLimit { polls.remove(at: Self.pollLimit / 2) }
     polls.append((clock, sent))
@@ -79,7 +81,9 @@ struct CongestionWindow: Sendable {
 
   /// Handles the reply to a poll, or returns false if a later poll has already been answered.
   @discardableResult
-  mutating func handleReply(to clock: Instant, _ new: PathDelay.Sample?, at now: Instant) -> Bool {
+  package mutating func handleReply(to clock: Instant, _ new: PathDelay.Sample?, at now: Instant)
+    -> Bool
+  {
     guard let index = polls.lastIndex(where: { $0.clock <= clock }) else { return false }
     let (count, wasLimited) = (polls[index].sent - drained, drained < limitedUpTo)
     drained += count
@@ -106,7 +110,7 @@ struct CongestionWindow: Sendable {
   ///
   /// A loss without queueing delay may be random. After such a loss, the window normally doesn't
   /// shrink below its initial size.
-  mutating func handleLoss(at now: Instant, recoveryTime: TimeAmount) {
+  package mutating func handleLoss(at now: Instant, recoveryTime: TimeAmount) {
     guard now >= recoveryEnd else { return }
     let isLong = { (sample: PathDelay.Sample) in sample.total >= Self.queueingThreshold }
     (isInSlowStart, slowdownEnd, recoveryEnd) = (false, 0, now.advanced(by: recoveryTime))

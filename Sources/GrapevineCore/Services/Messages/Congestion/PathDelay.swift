@@ -1,11 +1,13 @@
 /// Estimates the average round-trip time to a member, and the queueing delay of each sample.
-struct PathDelay: Sendable {
+package struct PathDelay: Sendable {
   /// A round-trip measurement, ordered by the time that it spent in queues.
-  struct Sample: Comparable {
+  package struct Sample: Comparable {
     var total = TimeAmount.zero
     var queueing = TimeAmount.zero
 
-    static func < (first: Sample, second: Sample) -> Bool { first.queueing < second.queueing }
+    package static func < (first: Sample, second: Sample) -> Bool {
+      first.queueing < second.queueing
+    }
   }
 
   /// The smoothed round-trip time, or nil before the first reply.
@@ -18,8 +20,10 @@ struct PathDelay: Sendable {
   /// After two periods, a new route or a standing queue from other traffic becomes the baseline.
   static var period: TimeAmount { .seconds(5) }
 
+  package init() {}
+
   @discardableResult
-  mutating func add(_ time: TimeAmount, at now: Instant) -> Sample {
+  package mutating func add(_ time: TimeAmount, at now: Instant) -> Sample {
     average = average.map { (7 * $0 + time) / 8 } ?? time
     if now >= periodEnd {
       (minimum, periodEnd) = ((.max, minimum.current), now.advanced(by: Self.period))
