@@ -68,7 +68,8 @@ package enum Evaluation {
     let name: JSON = ["scenario": options.scenario.rawValue]
     let conditions: JSON = [
       "nodes": options.nodes, "network": options.network.rawValue,
-      "interval_ms": options.interval.milliseconds, "seed": options.seed, "loss": options.loss,
+      "interval_ms": options.interval.milliseconds, "seed": options.seed,
+      "loss": options.scenario == .survey ? nil : options.loss,
       "runs": options.runs,
     ]
     return (Scenario.fixed.contains(options.scenario) ? name : name.adding(conditions))
