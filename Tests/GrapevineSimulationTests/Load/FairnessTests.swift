@@ -27,6 +27,22 @@ import Testing
     }
   }
 
+  @Test(arguments: [0, 3])
+  func `a transfer skips a backlog that has mostly been deleted`(thinMember: Int) throws {
+    let simulation = try Simulation.formed(size: 4)
+    simulation.conditions.lineQueueLimit = 29_000
+    simulation.setBandwidth(thinMember, bytesPerSecond: 50_000)
+    for index in 0..<3_000 {
+      try simulation.set(0, "key-\(index)", String(repeating: "x", count: 1_000))
+      try simulation.run(for: .milliseconds(2))
+    }
+    try simulation.run(for: .seconds(20))
+    let version = try simulation.update(0, (20..<3_000).map { .delete(key: "key-\($0)") })
+    // The deleted values would take another 40 s.
+    try simulation.run(for: .seconds(10))
+    #expect((1..<4).allSatisfy { simulation.engine(at: $0).version(of: "0") == version })
+  }
+
   @Test func `keys, messages and a lease share a full link`() throws {
     var load = WriteLoad()
     (load.size, load.thinMembers, load.rate, load.valueSize) = (32, 0..<1, 5, 100)

@@ -25,7 +25,8 @@ struct PullAnswers: Sendable {
     // This size leaves room for the end of the answer.
     let (size, isPaced) = (Collector.capacity(node), pull.isPaced || !links.areFree)
     let limit = min(node.configuration.burst, max(1, pull.window / PullRequest.answersPerWindow))
-    let isResumed = diff.missing.first.flatMap { transfers.state(for: $0, of: peer) } != nil
+    let isResumed =
+      diff.missing.first.flatMap { transfers.state(for: $0, of: peer, node.members) } != nil
     var packer = SectionPacker(size: size, packetLimit: limit, pieceLimit: PullRequest.windowLimit)
     // A stream is faster for much data, but fills the queue of a link that is already full.
     var flags: Delta.Flags =
@@ -118,7 +119,7 @@ struct PullAnswers: Sendable {
       if let upload = links.upload, upload.key == item.key, upload.state.continues(item.replica) {
         record.state = upload.state
       }
-      record.state = transfers.state(for: item, of: peer) ?? record.state
+      record.state = transfers.state(for: item, of: peer, node.members) ?? record.state
       let start = packer.packets.count
       let outcome = packer.add(&item, of: record, share: share, now: node.clock)
       node.metrics.entriesOut += exchange(&item.sentCount, with: 0)

@@ -79,7 +79,7 @@ extension StreamSync {
     }
     let sentBefore = item.sentCount
     var record = node.members[slot]
-    record.state = current.state ?? record.state
+    if let kept = current.state, kept.isWorthFinishing(before: record.state) { record.state = kept }
     var outcome = record.write(
       &item,
       to: &payload,

@@ -21,10 +21,14 @@ package struct Transfers: Sendable {
   var size: Int { transfers.reduce(0) { $0 + $1.state.footprint } }
 
   /// Returns the state from which a peer's section continues, if the peer has begun to fetch it.
-  func state(for section: PendingSection, of peer: MemberKey) -> VersionedState? {
-    transfers.last {
-      $0.peer == peer && $0.key == section.key && $0.state.continues(section.replica)
-    }?.state
+  func state(for section: PendingSection, of peer: MemberKey, _ members: MemberTable)
+    -> VersionedState?
+  {
+    guard let kept = transfers.last(where: { $0.peer == peer && $0.key == section.key })?.state,
+      kept.continues(section.replica), let slot = members.slot(of: section.key),
+      kept.isWorthFinishing(before: members.state(slot))
+    else { return nil }
+    return kept
   }
 
   mutating func keep(_ record: MemberRecord, for peer: MemberKey, _ node: borrowing LocalNode) {
@@ -37,5 +41,14 @@ package struct Transfers: Sendable {
   /// Forgets the peers that haven't pulled since `time`.
   mutating func expire(before time: Instant) {
     if transfers.capacity > 0 { transfers = transfers.filter { $0.usedAt >= time } }
+  }
+}
+
+extension VersionedState {
+  /// Returns whether a transfer of this state should go on, although a later state exists.
+  ///
+  /// A state can shrink by half only a few times in a row, so some transfer always finishes.
+  func isWorthFinishing(before later: VersionedState) -> Bool {
+    log.usedSize <= 2 * later.log.usedSize
   }
 }

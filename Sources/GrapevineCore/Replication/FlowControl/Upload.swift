@@ -127,7 +127,10 @@ struct Upload: Sendable {
       packetLimit: window - packets.count,
       pieceLimit: PullRequest.windowLimit
     )
-    let record = pass.flatMap { $0.key == node.key ? $0 : nil } ?? node.members[node.slot]
+    var record = node.members[node.slot]
+    if let pass, pass.key == node.key, pass.state.isWorthFinishing(before: record.state) {
+      record = pass
+    }
     let (outcome, version) = packer.addChanges(of: record, since: base, now: node.clock)
     packets += packer.packets.map { Packet(sections: $0, number: Self.number(of: $0)) }
     pass = outcome == .bufferFull ? record : nil

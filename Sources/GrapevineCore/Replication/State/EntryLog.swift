@@ -46,9 +46,12 @@ package struct EntryLog: Sendable {
     return size + last.capacity - last.bytes.count
   }
 
+  /// The bytes that the entries use.
+  var usedSize: Int { size - vacantSize }
+
   /// Whether the log wastes over half its memory or has reached the page limit.
   package var needsRewrite: Bool {
-    vacantSize > size - vacantSize + Self.wasteAllowance || pages.count == Position.pageLimit
+    vacantSize > usedSize + Self.wasteAllowance || pages.count == Position.pageLimit
   }
 }
 
