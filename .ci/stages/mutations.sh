@@ -52,7 +52,7 @@ notice() {
   mkdir -p "$results"
   if [[ $mutation == lock-forgets-grants ]]; then
     # Only one seed in several hundred shows this fault: search again if the trial changes.
-    trials_notice "$mutation" "${promises[$mutation]}" simulate-locks --seed 154 --runs 1
+    trials_notice "$mutation" "${promises[$mutation]}" simulate-locks --seed 255 --runs 1
   elif [[ $mutation == lock-* ]]; then
     trials_notice "$mutation" "${promises[$mutation]}" simulate-locks --runs 100
   elif [[ $mutation == majority-* && -v promises[$mutation] ]]; then
