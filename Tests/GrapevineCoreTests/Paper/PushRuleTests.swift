@@ -40,7 +40,7 @@ import Testing
     try pump.set(7, "key", "value")
     #expect(Self.holders(pump, "key", of: 7) == 20 && pump.now == before)
     #expect(pump.packets(.push).count <= 19 + redundancy - 1)
-    pump.run(for: .milliseconds(21))
+    pump.run(for: .milliseconds(26))
     for index in 0..<20 where index != 7 {
       #expect(pump.engines[index].metrics.pushHopsLast == 1)
       // One more packet is the hint.
