@@ -190,8 +190,10 @@ extension ExchangeCheck {
       packetSize = configuration.maximumPacketSize
     }
 
-    /// Returns the bytes that a shared push counts for; a tree may be four times `fanout` wide.
-    func charge(for packet: [UInt8]) -> Int { min(packet.count, packetSize / 4) }
+    /// Returns the bytes that a shared push counts for, with the headers of IP and UDP.
+    ///
+    /// A tree may be four times `fanout` wide.
+    func charge(for packet: [UInt8]) -> Int { min(packet.count + 28, packetSize / 4) }
 
     /// Returns the limit for one input, or for two intervals in the case of status pushes.
     func limit(of role: PacketRole, after input: Input, _ load: Load) -> Int {
