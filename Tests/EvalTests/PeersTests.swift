@@ -8,9 +8,23 @@ import Testing
 /// Tests of the parts of `peers`; the CI stage of that name runs the whole comparison.
 @Suite(.inTurn) struct PeersTests {
   @Test func `each missing package is named`() {
-    let all = PeerSystem.allCases.flatMap { $0.missingPackages { _ in false } }
-    #expect(all == ["golang-go", "golang-github-hashicorp-memberlist-dev", "erlang-base"])
+    let all = Set(PeerSystem.allCases.flatMap { $0.missingPackages { _ in false } })
+    let memberlist = "golang-github-hashicorp-memberlist-dev"
+    #expect(all == ["golang-go", memberlist, "erlang-base", "redis-server", "gcc"])
     #expect(PeerSystem.memberlist.missingPackages { $0 != "go" } == ["golang-go"])
+  }
+
+  @Test func `a member reports each mark once, and only the last join`() {
+    var record = EventRecord()
+    record.expectedCount = 3
+    for count in 1...2 {
+      record.recordJoin()
+      record.recordValue(EventRecord.value(mark: 300, writeCount: count))
+    }
+    record.recordDown("a")
+    let events = record.drainLines().map { $0.drop(while: \.isNumber) }
+    #expect(events == [" has 300", " knows 3", " down a"])
+    #expect(record.drainLines().isEmpty)
   }
 
   @Test func `a cluster must be large enough for its victims`() {

@@ -4,43 +4,59 @@
 -module(member).
 -export([main/0]).
 
+-record(state, {marks, writes = 0, known = 1, expected = 0, events = [], keys = #{}}).
+
 main() ->
   register(member, self()),
+  %% The heap has room for all events from the start.
+  process_flag(min_heap_size, 16384),
+  garbage_collect(),
   net_kernel:monitor_nodes(true),
-  spawn_link(fun read/0),
-  say("ready ~s ~s", [node(), node()]),
-  loop(0, #{}, #{}).
+  %% Commands bypass the I/O server.
+  open_port({fd, 0, 1}, [in, eof, binary, {line, 256}]),
+  io:format("0 ready ~s ~s~n", [node(), node()]),
+  loop(#state{marks = atomics:new(2048, [])}).
 
-say(Format, Words) -> io:format("~b " ++ Format ++ "~n", [os:system_time(microsecond) | Words]).
+loop(State) -> receive Message -> loop(handle(Message, State)) end.
 
-read() ->
-  case io:get_line("") of
-    eof -> halt();
-    Line -> member ! string:lexemes(Line, " \n"), read()
-  end.
+record(Kind, Subject, State) ->
+  State#state{events = [{os:system_time(microsecond), Kind, Subject} | State#state.events]}.
 
-loop(Writes, Seen, Keys) ->
-  receive
-    ["set", Mark] ->
-      [{member, Node} ! {value, Mark, Writes} || Node <- nodes()],
-      loop(Writes + 1, Seen, Keys);
-    {value, Mark, _} ->
-      is_map_key(Mark, Seen) orelse say("has ~s", [Mark]),
-      loop(Writes, Seen#{Mark => true}, Keys);
-    {keys, New} ->
-      say("holds ~b", [map_size(New)]),
-      loop(Writes, Seen, New);
-    Other ->
-      handle(Other, Keys),
-      loop(Writes, Seen, Keys)
-  end.
+report(State = #state{events = Events}) ->
+  [io:format("~b ~s ~s~n", [Time, Kind, text(Subject)]) || {Time, Kind, Subject} <- Events],
+  State#state{events = []}.
 
-handle({nodeup, Node}, _) -> say("joined ~s", [Node]);
-handle({nodedown, Node}, _) -> say("down ~s", [Node]);
-handle({fetch, Sender}, Keys) -> Sender ! {keys, Keys};
-handle(["join", Seed], _) -> spawn(net_kernel, connect_node, [list_to_atom(Seed)]);
-handle(["fetch", Seed, _], _) -> {member, list_to_atom(Seed)} ! {fetch, self()};
-handle(["fill", Count], _) ->
-  Numbers = lists:seq(1, list_to_integer(Count)),
+text(Number) when is_integer(Number) -> integer_to_list(Number);
+text(Node) -> Node.
+
+handle({value, Mark, _}, State) ->
+  case atomics:exchange(State#state.marks, Mark + 1, 1) of
+    0 -> record(has, Mark, State);
+    1 -> State
+  end;
+handle({nodeup, _}, State = #state{known = Known, expected = Count}) when Known + 1 =:= Count ->
+  record(knows, Count, State#state{known = Count});
+handle({nodeup, _}, State) -> State#state{known = State#state.known + 1};
+handle({nodedown, Node}, State) -> record(down, Node, State);
+handle({keys, Keys}, State) -> report(record(holds, map_size(Keys), State#state{keys = Keys}));
+handle({fetch, Sender}, State) -> Sender ! {keys, State#state.keys}, State;
+handle({_, {data, {eol, Line}}}, State) -> run(Line, State);
+handle({_, eof}, _) -> halt().
+
+run(<<"set ", Mark/binary>>, State = #state{writes = Writes}) ->
+  Value = {value, binary_to_integer(Mark), Writes},
+  [{member, Node} ! Value || Node <- nodes()],
+  State#state{writes = Writes + 1};
+run(<<"expect ", Count/binary>>, State) -> State#state{expected = binary_to_integer(Count)};
+run(<<"report">>, State) -> report(State);
+run(<<"join ", Seed/binary>>, State) ->
+  spawn(net_kernel, connect_node, [binary_to_atom(Seed)]),
+  State;
+run(<<"fetch ", Words/binary>>, State) ->
+  [Seed, _] = binary:split(Words, <<" ">>),
+  {member, binary_to_atom(Seed)} ! {fetch, self()},
+  State;
+run(<<"fill ", Count/binary>>, State) ->
+  Numbers = lists:seq(1, binary_to_integer(Count)),
   Entries = [{<<"key-", (integer_to_binary(N))/binary>>, rand:bytes(100)} || N <- Numbers],
-  self() ! {keys, maps:from_list(Entries)}.
+  handle({keys, maps:from_list(Entries)}, State).

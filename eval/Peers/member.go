@@ -19,32 +19,65 @@ import (
 // member publishes its value as metadata, and its keys in the state exchange of a join.
 type member struct {
 	sync.Mutex
-	mark   string
-	writes int
-	seen   map[string]bool
-	keys   map[string][]byte
+	mark, writes    int
+	known, expected int
+	hasMark         [2048]bool
+	events          []event
+	keys            map[string][]byte
+}
+
+// event concerns either a name or a number.
+type event struct {
+	time       time.Time
+	kind, name string
+	number     int
 }
 
 func say(words ...any) { fmt.Println(append([]any{time.Now().UnixMicro()}, words...)...) }
 
 func (m *member) NotifyMsg([]byte)                {}
 func (m *member) GetBroadcasts(int, int) [][]byte { return nil }
-func (m *member) NotifyJoin(n *memberlist.Node)   { say("joined", n.Name) }
-func (m *member) NotifyLeave(n *memberlist.Node)  { say("down", n.Name) }
 
-// memberlist never calls NotifyUpdate concurrently.
-func (m *member) NotifyUpdate(n *memberlist.Node) {
-	if mark, _, _ := strings.Cut(string(n.Meta), " "); !m.seen[mark] {
-		m.seen[mark] = true
-		say("has", mark)
+func (m *member) NotifyJoin(*memberlist.Node) {
+	m.Lock()
+	defer m.Unlock()
+	if m.known++; m.known == m.expected {
+		m.events = append(m.events, event{time: time.Now(), kind: "knows", number: m.known})
 	}
+}
+
+func (m *member) NotifyLeave(n *memberlist.Node) {
+	m.Lock()
+	defer m.Unlock()
+	m.events = append(m.events, event{time: time.Now(), kind: "down", name: n.Name})
+}
+
+func (m *member) NotifyUpdate(n *memberlist.Node) {
+	m.Lock()
+	defer m.Unlock()
+	if mark := int(n.Meta[0])<<8 | int(n.Meta[1]); !m.hasMark[mark] {
+		m.hasMark[mark] = true
+		m.events = append(m.events, event{time: time.Now(), kind: "has", number: mark})
+	}
+}
+
+func (m *member) report() {
+	m.Lock()
+	defer m.Unlock()
+	for _, e := range m.events {
+		if e.name == "" {
+			e.name = strconv.Itoa(e.number)
+		}
+		fmt.Println(e.time.UnixMicro(), e.kind, e.name)
+	}
+	m.events = m.events[:0]
 }
 
 func (m *member) NodeMeta(int) []byte {
 	m.Lock()
 	defer m.Unlock()
 	m.writes++
-	return []byte(fmt.Sprint(m.mark, " ", m.writes))
+	return []byte{byte(m.mark >> 8), byte(m.mark), byte(m.writes >> 8), byte(m.writes)}
 }
 
 func (m *member) LocalState(bool) []byte {
@@ -67,7 +100,9 @@ func (m *member) MergeRemoteState(state []byte, _ bool) {
 		key := string(rest.Next(int(sizes[0])))
 		m.keys[key] = rest.Next(int(sizes[1]))
 	}
-	say("holds", len(m.keys))
+	if len(state) > 0 {
+		say("holds", len(m.keys))
+	}
 }
 
 func (m *member) fill(count int) {
@@ -82,7 +117,7 @@ func (m *member) fill(count int) {
 }
 
 func main() {
-	m := &member{mark: "0", seen: map[string]bool{}, keys: map[string][]byte{}}
+	m := &member{events: make([]event, 0, 2048), keys: map[string][]byte{}}
 	config := memberlist.DefaultLANConfig()
 	config.Name, config.BindAddr, config.BindPort = os.Args[1], "127.0.0.1", 0
 	config.Delegate, config.Events, config.LogOutput = m, m, io.Discard
@@ -97,9 +132,15 @@ func main() {
 			if _, err := list.Join(words[1:2]); err != nil {
 				say("failed", err)
 			}
+		case "expect":
+			m.Lock()
+			m.expected, _ = strconv.Atoi(words[1])
+			m.Unlock()
+		case "report":
+			m.report()
 		case "set":
 			m.Lock()
-			m.mark = words[1]
+			m.mark, _ = strconv.Atoi(words[1])
 			m.Unlock()
 			// UpdateNode blocks until its last retransmission.
 			go list.UpdateNode(0)

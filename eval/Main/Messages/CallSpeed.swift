@@ -43,7 +43,7 @@ enum CallSpeed {
   /// Starts two Erlang nodes with the default schedulers, or returns nil without Erlang.
   private static func startErlang(in folder: String) throws -> Mesh? {
     guard PeerSystem.erlang.missingPackages().isEmpty else { return nil }
-    let mesh = Mesh(try PeerSystem.buildErlang("calls", in: folder, flags: []))
+    let mesh = Mesh(try PeerSystem.buildErlang("calls", in: folder, flags: ["-noshell"]))
     for _ in 0..<2 { try mesh.start(joining: nil) }
     return mesh
   }

@@ -118,46 +118,66 @@ extension Baseline {
 // The run of `eval peers --json` that the README and the manual show.
 extension Baseline {
   static let peers: Column.Rows = [
-    ("Grapevine", grapevine), ("memberlist", memberlist), ("Erlang", erlang),
+    ("Grapevine", grapevine), ("memberlist", memberlist), ("Erlang", erlang), ("Redis", redis),
+    ("bare sockets", sockets),
   ]
 
   private static let grapevine: JSON = [
-    "version": "0.4.0",
-    "update_ms": ["p50": 7.243, "max": 10.484] as JSON,
-    "busy_update_ms": ["p50": 14.502, "max": 23.553] as JSON,
-    "kill_ms": ["p50": 18.965, "max": 30.676] as JSON,
-    "silence_ms": ["p50": 2_420.311, "max": 2_573.568] as JSON,
-    "join_ms": 116.056,
-    "sync_ms": ["p50": 26.488, "max": 36.087] as JSON,
-    "idle": ["bytes_per_s": 130.05, "cpu_ms_per_s": 0.474] as JSON,
-    "busy": ["bytes_per_s": 6_429.099, "cpu_ms_per_s": 7.555] as JSON,
-    "memory_bytes": 1_782_176,
+    "version": "0.5.0-dev",
+    "update_ms": ["p50": 5.467, "max": 8.066] as JSON,
+    "busy_update_ms": ["p50": 4.937, "max": 6.974] as JSON,
+    "kill_ms": ["p50": 22.265, "max": 25.399] as JSON,
+    "silence_ms": ["p50": 2_475.368, "max": 2_616.681] as JSON,
+    "join_ms": 179.083,
+    "sync_ms": ["p50": 12.138, "max": 12.914] as JSON,
+    "idle": ["bytes_per_s": 125.931, "cpu_ms_per_s": 0.677] as JSON,
+    "busy": ["bytes_per_s": 14_789.628, "cpu_ms_per_s": 16.681] as JSON,
+    "memory_bytes": 1_664_272,
   ]
 
   fileprivate static let memberlist: JSON = [
     "version": "0.2.2",
-    "update_ms": ["p50": 524.328, "max": 776.987] as JSON,
-    "busy_update_ms": ["p50": 721.458, "max": 1_602.608] as JSON,
-    "kill_ms": ["p50": 9_491.401, "max": 9_576.969] as JSON,
-    "silence_ms": ["p50": 9_793.76, "max": 10_052.77] as JSON,
-    "join_ms": 595.662,
-    "sync_ms": ["p50": 85.695, "max": 92.909] as JSON,
-    "idle": ["bytes_per_s": 147.657, "cpu_ms_per_s": 1.616] as JSON,
-    "busy": ["bytes_per_s": 9_693.474, "cpu_ms_per_s": 11.967] as JSON,
-    "memory_bytes": 6_162_400,
+    "update_ms": ["p50": 446.329, "max": 687.542] as JSON,
+    "busy_update_ms": ["p50": 827.669, "max": 1_501.729] as JSON,
+    "kill_ms": ["p50": 10_178.533, "max": 12_965.911] as JSON,
+    "silence_ms": ["p50": 8_771.458, "max": 11_223.388] as JSON,
+    "join_ms": 773.111,
+    "sync_ms": ["p50": 86.344, "max": 86.776] as JSON,
+    "idle": ["bytes_per_s": 159.809, "cpu_ms_per_s": 2.06] as JSON,
+    "busy": ["bytes_per_s": 9_667.724, "cpu_ms_per_s": 13.189] as JSON,
+    "memory_bytes": 6_028_608,
   ]
 
   private static let erlang: JSON = [
     "version": "OTP 25",
-    "update_ms": ["p50": 8.912, "max": 11.571] as JSON,
-    "busy_update_ms": ["p50": 7.888, "max": 9.91] as JSON,
-    "kill_ms": ["p50": 15.522, "max": 18.377] as JSON,
-    "silence_ms": ["p50": 65_401.197, "max": 67_071.306] as JSON,
-    "join_ms": 5_118.493,
-    "sync_ms": ["p50": 46.504, "max": 50.39] as JSON,
-    "idle": ["bytes_per_s": 453.463, "cpu_ms_per_s": 0.389] as JSON,
-    "busy": ["bytes_per_s": 9_510.193, "cpu_ms_per_s": 6.637] as JSON,
-    "memory_bytes": 28_226_176,
+    "update_ms": ["p50": 4.875, "max": 5.311] as JSON,
+    "busy_update_ms": ["p50": 4.661, "max": 5.884] as JSON,
+    "kill_ms": ["p50": 15.116, "max": 18.653] as JSON,
+    "silence_ms": ["p50": 64_895.002, "max": 66_566.121] as JSON,
+    "join_ms": 5_828.237,
+    "sync_ms": ["p50": 76.307, "max": 110.134] as JSON,
+    "idle": ["bytes_per_s": 453.52, "cpu_ms_per_s": 0.473] as JSON,
+    "busy": ["bytes_per_s": 9_362.871, "cpu_ms_per_s": 7.739] as JSON,
+    "memory_bytes": 28_078_384,
+  ]
+
+  private static let redis: JSON = [
+    "version": "7.0.15",
+    "update_ms": ["p50": 2.252, "max": 2.807] as JSON,
+    "busy_update_ms": ["p50": 2.152, "max": 2.595] as JSON,
+    "idle": ["bytes_per_s": 0, "cpu_ms_per_s": 0.039] as JSON,
+    "busy": ["bytes_per_s": 8_959.642, "cpu_ms_per_s": 3.674] as JSON,
+    "memory_bytes": 296_304,
+  ]
+
+  private static let sockets: JSON = [
+    "version": "-",
+    "update_ms": ["p50": 1.441, "max": 1.753] as JSON,
+    "busy_update_ms": ["p50": 1.399, "max": 1.59] as JSON,
+    "kill_ms": ["p50": 1.656, "max": 1.684] as JSON,
+    "idle": ["bytes_per_s": 0, "cpu_ms_per_s": 0] as JSON,
+    "busy": ["bytes_per_s": 2_267.912, "cpu_ms_per_s": 1.882] as JSON,
+    "memory_bytes": 135_136,
   ]
 
   private static func memberlistFigure(_ path: String) -> Double {

@@ -5,11 +5,14 @@ internal import GrapevineTransport
 
 /// One Grapevine member of `eval peers`; the programs in `eval/Peers` do the same for the others.
 ///
-/// A member prints the events of a ``Mesh``, and reads these commands from standard input:
+/// A member records events with their time, and prints them only on request. One of them is
+/// `down NAME`. It reads these commands from standard input:
 ///
+/// - `expect COUNT` makes it record `knows COUNT` once its cluster has that size.
 /// - `join ADDRESS` joins a cluster.
 /// - `set MARK` overwrites the member's one value with the mark and a counter. Every other member
-///   prints `has MARK` when it first sees that mark.
+///   records `has MARK` when it first sees that mark.
+/// - `report` prints the new events.
 /// - `fill COUNT` sets that many keys to 100 random bytes, and prints `holds COUNT`.
 /// - `fetch ADDRESS COUNT` joins a filled member, and prints `holds COUNT` once it has the keys.
 enum PeerMember {
@@ -17,31 +20,30 @@ enum PeerMember {
   static func run(name: String) throws {
     var configuration = Node.Configuration()
     (configuration.name, configuration.bind) = (name, "127.0.0.1:0")
+    configuration.logSink = nil
     let node = try Node(configuration)
-    node.watch(.joined) { Mesh.printEvent("joined \($0.name)") }
-    node.watch(.down) { Mesh.printEvent("down \($0.name)") }
-    let seen = Locked<Set<String>>([])
-    node.watch(.keySet) { _, entry in
-      guard entry.key == "v" else { return }
-      let mark = String(decoding: entry.value.prefix { $0 != UInt8(ascii: " ") }, as: UTF8.self)
-      if seen.withLock({ $0.insert(mark).inserted }) { Mesh.printEvent("has \(mark)") }
-    }
+    let record = Locked(EventRecord())
     Mesh.printEvent("ready \(name) \(node.address)")
     var writeCount = 0
     while let line = readLine() {
-      let words = line.split(separator: " ").map(String.init)
+      let words = line.utf8.split(separator: UInt8(ascii: " ")).map { String(Substring($0)) }
       switch (words.first, words.count) {
-      case ("join", 2): join(node, to: words[1]) { _ in }
       case ("set", 2):
         writeCount += 1
-        try node.set("v", "\(words[1]) \(writeCount)")
+        try node.set("v", EventRecord.value(mark: Int(words[1]) ?? 0, writeCount: writeCount))
+      case ("expect", 2):
+        record.withLock { $0.expectedCount = Int(words[1]) ?? 0 }
+        node.watch(.joined) { _ in record.withLock { $0.recordJoin() } }
+        node.watch(.down) { member in record.withLock { $0.recordDown(member.name) } }
+        node.watch(.keySet) { _, entry in record.withLock { $0.recordValue(entry.value) } }
+      case ("join", 2): join(node, to: words[1]) { _ in }
+      case ("report", 1):
+        for line in record.withLock({ $0.drainLines() }) { StandardOutput.write(line + "\n") }
       case ("fill", 2): try fill(node, count: UInt(words[1]) ?? 0)
       case ("fetch", 3):
         join(node, to: words[1]) { owner in
           // Keys arrive in the order in which they were set.
-          while node.entry(of: "key-\(words[2])", member: owner) == nil {
-            try await Task.sleep(for: .microseconds(200))
-          }
+          try await node.waitForKeys(["key-\(words[2])"], of: owner)
           Mesh.printEvent("holds \(words[2])")
         }
       default: throw CommandError("a member has no command “\(line)”")

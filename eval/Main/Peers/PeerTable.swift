@@ -40,6 +40,7 @@ enum PeerTable {
   }
 
   private static func number(_ value: Double) -> String {
-    value < 9.95 ? value.fixed(value < 0.995 ? 2 : 1) : PageText.number(value.rounded())
+    value > 0 && value < 9.95
+      ? value.fixed(value < 0.995 ? 2 : 1) : PageText.number(value.rounded())
   }
 }

@@ -1,11 +1,11 @@
 internal import EvalScenarios
 internal import GrapevineCommandLine
 
-/// Measures Grapevine, memberlist and Erlang one after the other, and prints one table.
+/// Measures the systems one after the other, and prints one table.
 enum Peers {
   static func run(_ measurement: Measurement) throws -> Outcome {
     var outcome = Outcome()
-    let missing = PeerSystem.allCases.flatMap { $0.missingPackages() }
+    let missing = Set(PeerSystem.allCases.flatMap { $0.missingPackages() }).sorted()
     if !missing.isEmpty {
       let advice = "to measure all systems, run: apt-get install " + missing.joined(separator: " ")
       StandardError.write("eval: \(advice)\n")
@@ -31,7 +31,8 @@ enum Peers {
     measurement.progress.prefix = "\(system.rawValue): "
     measurement.progress.report("compiling")
     let folder = try TemporaryFolder()
+    defer { withExtendedLifetime(folder) {} }
     let version: JSON = ["version": try system.version()]
-    return version.adding(try PeerTrial(measurement, system.build(in: folder.path)).run())
+    return version.adding(try PeerTrial(measurement, system, in: folder.path).run())
   }
 }

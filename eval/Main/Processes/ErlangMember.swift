@@ -14,7 +14,7 @@ enum ErlangMember {
   /// `code` returns the arguments that tell a node what to run.
   static func launcher(
     flags: [String] = frugalFlags,
-    code: @escaping (_ seed: String?) -> [String] = { ["-eval", script(joining: $0)] }
+    code: @escaping (_ seed: String?) -> [String] = { ["-noshell", "-eval", script(joining: $0)] }
   ) throws -> Mesh.Launcher? {
     guard let program = ChildProgram.find("erl") else { return nil }
     let port = try StreamListener(bind: Endpoint(ipv4: 0x7F00_0001, port: 0)).boundEndpoint.port
@@ -23,7 +23,7 @@ enum ErlangMember {
       let host = [127, 1, number / 250, number % 250 + 1].map { "\($0)" }
       let name = "node@" + host.joined(separator: ".")
       let words = [
-        "-noshell", "-name", name, "-setcookie", cookie,
+        "-name", name, "-setcookie", cookie,
         "-start_epmd", "false", "-erl_epmd_port", "\(port)",
         "-kernel", "inet_dist_use_interface", "{\(host.joined(separator: ","))}",
         "-kernel", "prevent_overlapping_partitions", "false",

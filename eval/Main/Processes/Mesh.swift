@@ -6,8 +6,8 @@ internal import GrapevineTransport
 
 /// A cluster of any system, with one child process per member.
 ///
-/// Each process prints one line per event: a timestamp followed by `ready NAME ADDRESS`,
-/// `joined NAME` or `down NAME`.
+/// Each process prints one line per event: a timestamp followed by words, such as
+/// `ready NAME ADDRESS` or `down NAME`.
 final class Mesh {
   struct Member {
     let name: String
@@ -83,7 +83,7 @@ final class Mesh {
   /// Waits until a member has become leader after `time`, and returns the latest leader and its
   /// start time.
   func waitForLeader(after time: Int = 0) throws -> (index: Int, since: Int) {
-    try poll("a leader") {
+    try Self.poll("a leader") {
       members.indices.compactMap { index in
         Self.lines(of: members[index].program, "leads", after: time).last.map { (index, $0.time) }
       }
@@ -99,12 +99,12 @@ final class Mesh {
 
   @discardableResult
   func wait(for text: String, in program: ChildProgram, after time: Int) throws -> Line {
-    try poll("“\(text)” from a process, which printed: \(program.lines.suffix(3))") {
+    try Self.poll("“\(text)” from a process, which printed: \(program.lines.suffix(3))") {
       Self.lines(of: program, text, after: time).first
     }
   }
 
-  private func poll<Value>(_ description: @autoclosure () -> String, _ check: () -> Value?) throws
+  static func poll<Value>(_ description: @autoclosure () -> String, _ check: () -> Value?) throws
     -> Value
   {
     let deadline = MachineClock.now + Self.timeout

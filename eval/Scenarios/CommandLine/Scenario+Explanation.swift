@@ -193,8 +193,9 @@ extension Scenario {
     join that brings 10,000 keys, a process that gets SIGKILL, and one that gets SIGSTOP and so \
     is silent like a dead host. Traffic is all that the loopback device carries, so use a quiet \
     machine. It compiles the programs in eval/Peers, and needs Debian's golang-go, \
-    golang-github-hashicorp-memberlist-dev and erlang-base. If one is missing, it measures the \
-    other systems and then fails. It also fails if a live member is reported as down.
+    golang-github-hashicorp-memberlist-dev, erlang-base, redis-server and gcc. If one is \
+    missing, it measures the other systems and then fails. It also fails if a live member is \
+    reported as down.
     """,
     .compare: """
     Runs propagate, idle and detect with each configuration of a set, and prints one table. The \

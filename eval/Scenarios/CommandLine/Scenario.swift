@@ -47,7 +47,7 @@ package enum Scenario: String, Sendable, CaseIterable {
     case .bench: ("microbenchmarks: instructions, allocations and time", 2, nil)
     case .processes: ("nodes in separate processes: memory, traffic and a crash", 151, nil)
     case .exits: ("time until all know of a killed process, beside Erlang", 12, 5)
-    case .peers: ("Grapevine beside memberlist and Erlang, on the same work", 64, 3)
+    case .peers: ("Grapevine beside memberlist, Erlang and Redis", 64, 3)
     case .compare: ("configurations side by side: updates, idle traffic, crashes", 64, 30)
     case .report: ("an HTML page with plots, beside figures of other systems", 1_024, 100)
     case .scale: ("clusters from 64 to many nodes, beside a model's predictions", 1_000, 10)

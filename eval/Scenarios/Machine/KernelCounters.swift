@@ -12,6 +12,13 @@ package enum KernelCounters {
     return TrafficCount(packets: packets, packetBytes: bytes - headers)
   }
 
+  /// All that the loopback device has carried, with headers.
+  package static var loopback: (bytes: Double, packets: Double)? {
+    let fields = procFields("lo", in: try? readFile("/proc/net/dev")).first ?? []
+    let numbers = fields.compactMap { Double($0) }
+    return numbers.count < 2 ? nil : (numbers[0], numbers[1])
+  }
+
   /// The number of established TCP sockets; a connection on loopback has two.
   static var connectionCount: Double? {
     try? counter("CurrEstab", of: "Tcp", in: readFile("/proc/net/snmp"))
