@@ -39,6 +39,7 @@ enum Program {
     }
     if options.scenario == .bench { try Bench.validate(options) }
     if let seed = options.exitSeed { try ExitMember.run(joining: seed) }
+    if let peer = options.shardPeer { try ShardSpeed.serve(peer) }
     if let name = options.memberName {
       try PeerMember.run(name: name)
       return 0

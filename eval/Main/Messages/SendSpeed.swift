@@ -45,6 +45,8 @@ enum SendSpeed {
     outcome.lines = TextTable.lines("", columns, rows)
     measurement.progress.report("concurrent calls")
     try CallSpeed.run(from: node, &outcome)
+    measurement.progress.report("sharded calls")
+    try ShardSpeed.run(&outcome)
     return outcome
   }
 

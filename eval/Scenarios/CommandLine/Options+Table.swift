@@ -219,13 +219,16 @@ extension Options {
     Row(
       "--speed",
       "In place of broadcasts, times one send after the other between two processes, of 1 KiB and "
-        + "of 1 MiB, beside a plain TCP socket. Then times 64 concurrent askers beside Erlang."
+        + "of 1 MiB, beside a plain TCP socket. Then times 64 concurrent askers beside Erlang, "
+        + "and a sharded ask among three processes."
     )
     .flag(\.comparesWithTCP),
     Row("--speed-peer ADDRESS", "Runs as the second process of --speed, which starts it.")
       .accepts("the address of the first process", default: "none") {
         $0.speedSender = try $1.text()
       },
+    Row("--shard-peer PEER", "Runs as a server of --speed, which starts it.")
+      .accepts("NUMBER@ADDRESS", default: "none") { $0.shardPeer = try $1.text() },
   ].map { $0.only(for: [.messages]) }
 
   private static let simulateOptions = [

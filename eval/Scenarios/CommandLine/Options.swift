@@ -35,6 +35,8 @@ package struct Options: Sendable, Equatable {
   package var comparesWithTCP = false
   /// The address of the sending process, if this process is the receiver for `--speed`.
   package var speedSender: String?
+  /// This process's number and its seed, if it serves shards for `--speed`.
+  package var shardPeer: String?
   /// The address that this process joins as a member of `exits`.
   package var exitSeed: String?
   /// The name of this process as a member of `peers`.

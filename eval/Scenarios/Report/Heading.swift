@@ -26,7 +26,7 @@ extension Evaluation {
     let extent = options.scenario.outline.runs == nil ? length : runs
     switch options.scenario {
     case .bench: return []
-    case .messages where options.comparesWithTCP: return ["2 processes", "loopback"]
+    case .messages where options.comparesWithTCP: return ["2 and 3 processes", "loopback"]
     case .exits: return ["\(options.nodes) processes", "loopback", interval, extent]
     case .peers: return ["\(options.nodes) processes", "loopback", extent, "times are medians"]
     case .handover: return ["loopback", interval]
