@@ -6,7 +6,7 @@ import GrapevineHashing
 /// can't choose keys that collide.
 struct KeyTable: Sendable {
   private let hash: SipHash
-  private var cells: [Cell] = []
+  private var cells: PagedArray<Cell> = PagedArray()
   /// The number of cells that are occupied or marked as removed.
   private var usedCount = 0
 
@@ -85,12 +85,12 @@ extension KeyTable {
 
   /// Removes all keys and reserves capacity for `count` keys.
   mutating func removeAll(reserving count: Int) {
-    cells = []
+    cells = PagedArray()
     usedCount = 0
     guard count > 0 else { return }
     var size = Self.minimumSize
     while size < 2 * count { size *= 2 }
-    cells = [Cell](repeating: .empty, count: size)
+    cells = PagedArray(repeating: .empty, count: size)
   }
 
   /// Rebuilds the table from `log`, whose keys must be unique.
@@ -126,8 +126,7 @@ extension KeyTable {
     guard !cells.isEmpty else { return nil }
     let mask = cells.count - 1
     var index = Int(tag) & mask
-    while !cells[index].isEmpty {
-      let cell = cells[index]
+    while case let cell = cells[index], !cell.isEmpty {
       if cell.tag == tag, !cell.isRemoved, log.hasKey(key, range, at: cell.position) {
         return index
       }

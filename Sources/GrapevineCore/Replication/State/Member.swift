@@ -169,8 +169,6 @@ public struct Member: Sendable, Hashable, Codable {
   /// The value of `key`; nil if the key is unknown or deleted.
   ///
   /// The value is always nil in a snapshot from `Node.memberSummaries`.
-  ///
-  /// - Complexity: O(number of entries).
   public subscript(key: String) -> [UInt8]? { content[key] }
 
   private enum CodingKeys: String, CodingKey {

@@ -2,17 +2,17 @@
 ///
 /// The snapshot shares its storage with the node's state, so the cost of taking a snapshot doesn't
 /// depend on the number of keys and tombstones. A later change to the state copies only the
-/// affected page.
+/// affected pages.
 struct MemberEntries: Sendable {
   private enum Content: Sendable {
-    case shared(EntryLog)
+    case shared(VersionedState)
     case decoded([Entry])
   }
 
   private let content: Content
 
   init(_ state: VersionedState) {
-    content = .shared(state.log)
+    content = .shared(state)
   }
 
   init(_ entries: [Entry]) {
@@ -28,9 +28,9 @@ struct MemberEntries: Sendable {
   var liveCount: Int {
     switch content {
     case .decoded(let entries): return entries.count { !$0.isDeleted }
-    case .shared(let log):
+    case .shared(let state):
       var count = 0
-      log.forEach { entry in
+      state.forEach { entry in
         if !entry.isDeleted, !entry.isReserved { count += 1 }
         return true
       }
@@ -43,26 +43,18 @@ struct MemberEntries: Sendable {
     switch content {
     case .decoded(let entries):
       return entries.first { !$0.isDeleted && $0.key.hasSameBytes(as: key) }?.value
-    case .shared(let log):
+    case .shared(let state):
       guard !key.utf8.starts(with: ReservedKeys.prefix.utf8) else { return nil }
-      let bytes = Array(key.utf8)
-      var position = log.first()
-      while let current = position {
-        if log.hasKey(bytes.span, bytes.indices, at: current) {
-          return log.isDeleted(current) ? nil : log[current].value
-        }
-        position = log.next(after: current)
-      }
-      return nil
+      return state.find(key).flatMap { $0.isDeleted ? nil : $0.value }
     }
   }
 
   private func filtered(where isIncluded: (_ isDeleted: Bool) -> Bool) -> [Entry] {
     switch content {
     case .decoded(let entries): return entries.filter { isIncluded($0.isDeleted) }
-    case .shared(let log):
+    case .shared(let state):
       var entries: [Entry] = []
-      log.forEach { entry in
+      state.forEach { entry in
         if isIncluded(entry.isDeleted), !entry.isReserved { entries.append(entry.entry) }
         return true
       }

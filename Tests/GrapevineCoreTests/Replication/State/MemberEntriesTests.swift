@@ -28,6 +28,19 @@ struct MemberEntriesTests {
     #expect(members[0].allEntries.count == 20_001)
   }
 
+  @Test func `a write beside a snapshot copies only a part of the table of keys`() throws {
+    var engine = Engine.alone()
+    let keys = (0..<13_000).map { "key-\($0)" }
+    for key in keys { _ = try engine.update([.set(key, to: key)], now: Engine.start) }
+    let member = engine.localMember(now: Engine.start)
+    let (_, size) = try Allocations.count {
+      try? engine.update([.set(keys[7], to: "new")], now: Engine.start)
+    }
+    #expect(size < 8 * keys.count)
+    #expect(keys.allSatisfy { member[$0] == Array($0.utf8) })
+    #expect(engine.localMember(now: Engine.start)[keys[7]] == Array("new".utf8))
+  }
+
   @Test func `a snapshot is unaffected by later changes`() throws {
     var engine = try Self.engine(deleted: 2)
     try engine.beginLeaving(now: Engine.start)
