@@ -21,6 +21,37 @@ import Testing
     #expect(changed() == [0, 2, 3])
   }
 
+  @Test(arguments: [0, 1_000]) func `A larger view tracks more changes`(size: Int) {
+    let feed = ViewFeed(.prefix(""))
+    feed.recordSize(size)
+    _ = feed.drainChanges()
+    for excess in 0...1 {
+      let keys = (0..<size + ViewFeed.spareLimit + excess).map { "\($0)" }
+      #expect((keys + keys).count { feed.record($0, of: "a") } == 1)
+      #expect((feed.drainChanges() == nil) == (excess > 0))
+    }
+  }
+
+  @Test func `Batches of any size keep a view sorted, and leave earlier snapshots alone`() {
+    let member = MemberID(name: "a", generation: 1)
+    var (random, index) = (SeededRandom(seed: 1), ViewIndex<Version>(prefixSize: 0))
+    var model: [String: Version] = [:]
+    for version in 1...Version(60) {
+      let (earlier, before, deletedShare) = (index.snapshot, model, random.below(5))
+      let keys = Set((0..<1 << random.below(12)).map { _ in "\(random.below(600))" }).sorted(by: >)
+      let entries = keys.map {
+        Entry(key: $0, value: [], version: version, isDeleted: random.below(4) < deletedShare)
+      }
+      for entry in entries { model[entry.key] = entry.isDeleted ? nil : version }
+      index.apply(entries, of: member) { entry, _ in entry.version }
+      for (snapshot, model) in [(earlier, before), (index.snapshot, model)] {
+        #expect(snapshot.map(\.key) == model.keys.sorted() && snapshot.count == model.count)
+        #expect(snapshot.allSatisfy { model[$0.key] == $0.value })
+      }
+      #expect(index.snapshot.changes(since: earlier).added.count == entries.count { !$0.isDeleted })
+    }
+  }
+
   @Test func `New views match the keys after random changes`() async throws {
     try await withTestCluster(size: 1) { cluster in
       let (node, keys) = (cluster.nodes[0], ClusterKey<Int>(""))

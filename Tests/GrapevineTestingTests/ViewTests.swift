@@ -97,7 +97,7 @@ let testTimeout = Duration.seconds(120)
     }
   }
 
-  @Test(arguments: [1_024, 1_025])
+  @Test(arguments: [4_098, 4_099])
   func `A view reports every change after a long time without reads`(count: Int) async throws {
     try await withTestCluster(size: 1) { cluster in
       let node = cluster.nodes[0]

@@ -14,7 +14,7 @@ extension Benchmark {
     @Sendable func number(_ step: Int) -> Int { step &* 7_919 % keyCount }
     @Sendable func set(_ step: Int, in index: inout ViewIndex<Int>) {
       let entry = Entry(key: "user/\(number(step))", value: [], version: Version(step))
-      index.apply(entry, of: members[number(step) % memberCount]) { _, _ in step }
+      index.apply([entry], of: members[number(step) % memberCount]) { _, _ in step }
     }
     @Sendable func makeIndex() -> ViewIndex<Int> {
       var index = ViewIndex<Int>(prefixSize: 5)

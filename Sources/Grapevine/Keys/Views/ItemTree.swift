@@ -2,7 +2,7 @@ import GrapevineCore
 
 /// An immutable B-tree that stores a view's items, sorted by key and member.
 ///
-/// A change copies only one path, so snapshots share structure and are cheap to keep. Empty
+/// Changes copy only their paths, so snapshots share structure and are cheap to keep. Empty
 /// subtrees are dropped, but subtrees are never merged. The height still stays logarithmic in the
 /// number of insertions.
 ///
@@ -10,7 +10,7 @@ import GrapevineCore
 struct ItemTree: Sendable {
   typealias Item = any Sendable
 
-  private final class Content: Sendable {
+  fileprivate final class Content: Sendable {
     let children: [ItemTree]
     /// The item of a leaf.
     let item: Item?
@@ -27,8 +27,9 @@ struct ItemTree: Sendable {
   let count: Int
   private let content: Content
 
-  private init(leaf item: Item, at position: ItemPosition) {
-    (self.position, count, content) = (position, 1, Content(item: item))
+  private init?(leaf change: Change) {
+    guard let content = change.content else { return nil }
+    (position, count, self.content) = (change.position, 1, content)
   }
 
   private init(_ children: [ItemTree]) {
@@ -59,32 +60,55 @@ struct ItemTree: Sendable {
 // MARK: Changes
 
 extension ItemTree {
-  /// Returns a copy of `tree` with `item` at `position`; a nil `item` removes the existing item.
-  ///
-  /// Returns nil if the resulting tree is empty.
-  static func replacing(_ position: ItemPosition, with item: Item?, in tree: ItemTree?) -> ItemTree?
-  {
-    let leaf = item.map { ItemTree(leaf: $0, at: position) }
-    guard let parts = tree?.replacing(position, with: leaf) else { return leaf }
-    var root = parts.count > 1 ? ItemTree(parts) : parts.first
+  /// A new item for a position, or the removal of its item.
+  struct Change {
+    let position: ItemPosition
+    fileprivate let content: Content?
+
+    init(_ item: Item?, at position: ItemPosition) {
+      (self.position, content) = (position, item.map { Content(item: $0) })
+    }
+  }
+
+  /// Returns a copy of `tree` with changes at distinct positions, or nil if that is empty.
+  static func applying(_ changes: [Change], to tree: ItemTree?) -> ItemTree? {
+    guard !changes.isEmpty else { return tree }
+    let changes = changes.sorted { $0.position < $1.position }
+    var parts = tree?.applying(changes[...]) ?? changes.compactMap(ItemTree.init(leaf:))
+    while parts.count > 1 { parts = parents(of: parts) }
+    var root = parts.first
     while let children = root?.children, children.count == 1 { root = children[0] }
     return root
   }
 
-  /// Returns the subtrees that replace this one: usually one, none if emptied, or two if split.
-  private func replacing(_ position: ItemPosition, with leaf: ItemTree?) -> [ItemTree] {
+  /// Returns the subtrees of the same height that replace this one after sorted changes.
+  private func applying(_ changes: ArraySlice<Change>) -> [ItemTree] {
     guard !isLeaf else {
-      let new = leaf.map { [$0] } ?? []
-      return position < self.position ? new + [self] : self.position < position ? [self] + new : new
+      let before = changes.prefix { $0.position < position }
+      let rest = changes[before.endIndex...]
+      var leaves = before.compactMap(ItemTree.init(leaf:))
+      if rest.first.map({ position < $0.position }) ?? true { leaves.append(self) }
+      leaves += rest.lazy.compactMap(ItemTree.init(leaf:))
+      return leaves
     }
-    let index = lastChild { !(position < $0) }
-    var children = children
-    children.replaceSubrange(index...index, with: children[index].replacing(position, with: leaf))
-    guard children.count > Self.childLimit else {
-      return children.isEmpty ? [] : [ItemTree(children)]
+    var (children, rest) = (children, changes)
+    // Go backwards, so that the earlier children keep their indices.
+    while let last = rest.last {
+      let index = lastChild { !(last.position < $0) }
+      let earlier = index == 0 ? nil : rest.lastIndex { $0.position < children[index].position }
+      let start = earlier.map { $0 + 1 } ?? rest.startIndex
+      children.replaceSubrange(index...index, with: children[index].applying(rest[start...]))
+      rest = rest[..<start]
     }
-    let middle = children.count / 2
-    return [ItemTree(Array(children[..<middle])), ItemTree(Array(children[middle...]))]
+    return Self.parents(of: children)
+  }
+
+  /// Divides subtrees evenly among as few parents as possible.
+  private static func parents(of children: [ItemTree]) -> [ItemTree] {
+    let (total, count) = (children.count, (children.count + childLimit - 1) / childLimit)
+    return (0..<count).map {
+      ItemTree(Array(children[$0 * total / count..<($0 + 1) * total / count]))
+    }
   }
 }
 
@@ -108,8 +132,8 @@ extension ItemTree {
       return
     }
     let children = children
-    var index = lastChild { $0.key.precedesByBytes(key) }
-    while index < children.count, !key.precedesByBytes(children[index].position.key) {
+    var index = lastChild { $0.key.compareBytes(with: key) < 0 }
+    while index < children.count, children[index].position.key.compareBytes(with: key) <= 0 {
       children[index].collect(key, into: &items)
       index += 1
     }
@@ -172,14 +196,7 @@ struct ItemPosition: Sendable {
   let member: String
 
   static func < (first: ItemPosition, second: ItemPosition) -> Bool {
-    first.key.hasSameBytes(as: second.key)
-      ? first.member.precedesByBytes(second.member) : first.key.precedesByBytes(second.key)
-  }
-}
-
-extension String {
-  fileprivate func precedesByBytes(_ other: String) -> Bool {
-    var (first, second) = (self, other)
-    return first.withUTF8 { first in second.withUTF8 { first.lexicographicallyPrecedes($0) } }
+    let order = first.key.compareBytes(with: second.key)
+    return (order == 0 ? first.member.compareBytes(with: second.member) : order) < 0
   }
 }

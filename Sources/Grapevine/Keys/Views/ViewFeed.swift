@@ -19,48 +19,61 @@ final class ViewFeed: Sendable {
     case everything
   }
 
-  /// The maximum number of changed keys tracked per member; beyond it, all its keys are reloaded.
-  static var keyLimit: Int { 1_024 }
-  /// The maximum number of changed members tracked; beyond it, all members are reloaded.
-  static var memberLimit: Int { 4_096 }
+  private struct State {
+    /// The changes by member name; nil if all members must be reloaded.
+    var changes: [NameKey: Change]?
+    var changeCount: Int = 0
+    var viewSize: Int = 0
+  }
+
+  /// The number of changes that are tracked beyond the view's size.
+  ///
+  /// After more changes than that, it costs no more to reload the view.
+  static var spareLimit: Int { 4_096 }
 
   let selection: Selection
   let readers = Waiters()
-  /// The changes by member name; nil if all members must be reloaded.
-  private let changes = Locked<[NameKey: Change]?>(nil)
+  private let state: Locked<State> = Locked(State())
 
   init(_ selection: Selection) { self.selection = selection }
 
-  var hasChanges: Bool { changes.withLock { $0?.isEmpty != true } }
+  var hasChanges: Bool { state.withLock { $0.changes?.isEmpty != true } }
+
+  /// Records the number of items in the view.
+  func recordSize(_ size: Int) { state.withLock { $0.viewSize = size } }
 
   /// Records a change to `key`, or to the whole member if `key` is nil.
   ///
   /// Returns whether the readers must be woken.
   func record(_ key: String?, of member: String) -> Bool {
-    changes.withLock { changes in
-      guard let count = changes?.count else { return false }
-      if count >= Self.memberLimit {
-        changes = nil
-      } else {
-        changes?[NameKey(name: member), default: .keys([])].add(key)
+    state.withLock { state in
+      guard state.changes?[NameKey(name: member), default: .keys([])].add(key) == true else {
+        return false
       }
-      return count == 0
+      state.changeCount += 1
+      if state.changeCount > state.viewSize + Self.spareLimit { state.changes = nil }
+      return state.changeCount == 1
     }
   }
 
   /// Removes and returns the changes; nil means that all members must be reloaded.
   ///
   /// Call this under the engine's lock.
-  func drainChanges() -> [NameKey: Change]? { changes.withLock { exchange(&$0, with: [:]) } }
+  func drainChanges() -> [NameKey: Change]? {
+    state.withLock { state in
+      state.changeCount = 0
+      return exchange(&state.changes, with: [:])
+    }
+  }
 }
 
 extension ViewFeed.Change {
-  fileprivate mutating func add(_ key: String?) {
+  /// Returns whether the change is new.
+  fileprivate mutating func add(_ key: String?) -> Bool {
     // Move the set out of `self` first, to avoid a copy-on-write.
-    guard case .keys(var keys) = exchange(&self, with: .everything), let key,
-      keys.count < ViewFeed.keyLimit
-    else { return }
-    keys.insert(NameKey(name: key))
-    self = .keys(keys)
+    guard case .keys(var keys) = exchange(&self, with: .everything) else { return false }
+    guard let key else { return true }
+    defer { self = .keys(keys) }
+    return keys.insert(NameKey(name: key)).inserted
   }
 }

@@ -20,47 +20,54 @@ package struct ViewIndex<Value: Sendable>: Sendable {
   package var snapshot: LiveView<Value>.Snapshot { .init(root: root) }
   var memberNames: [String] { members.keys.map(\.name) }
 
-  /// Sets or deletes one entry of a member; an entry that fails to decode removes its item.
-  package mutating func apply(_ entry: Entry, of member: MemberID, decode: Decode) {
-    let (name, key) = (NameKey(name: member.name), NameKey(name: entry.key))
-    guard !entry.isDeleted else {
-      if members[name]?.versions.removeValue(forKey: key) != nil { setItem(nil, key, name) }
-      return
+  /// Sets or deletes distinct entries of a member; an entry that fails to decode removes its item.
+  package mutating func apply(_ entries: [Entry], of member: MemberID, decode: Decode) {
+    let name = NameKey(name: member.name)
+    var indexed = members.removeValue(forKey: name) ?? IndexedMember(id: member)
+    indexed.versions.reserveCapacity(entries.count)
+    let changes = entries.map { entry in
+      let position = position(of: entry.key, member.name)
+      indexed.versions[NameKey(name: entry.key)] = entry.isDeleted ? nil : entry.version
+      guard !entry.isDeleted else { return ItemTree.Change(nil, at: position) }
+      do {
+        let value = try decode(entry, member)
+        let item = LiveView<Value>.Item(key: position.key, member: member, value: value)
+        return ItemTree.Change(item, at: position)
+      } catch {
+        return ItemTree.Change(nil, at: position)
+      }
     }
-    members[name, default: IndexedMember(id: member)].versions[key] = entry.version
-    let value = Result { try decode(entry, member) }
-    guard case .success(let value) = value else { return setItem(nil, key, name) }
-    setItem((member, value), key, name)
+    if !indexed.versions.isEmpty { members[name] = indexed }
+    root = ItemTree.applying(changes, to: root)
   }
 
   /// Replaces all entries of a member, skipping entries whose version is unchanged.
   mutating func replaceEntries(of member: MemberID, with entries: [Entry], decode: Decode) {
-    let name = NameKey(name: member.name)
-    if members[name]?.id != member { remove(member.name) }
-    var stale = members[name]?.versions ?? [:]
-    for entry in entries where stale.removeValue(forKey: NameKey(name: entry.key)) != entry.version
-    {
-      apply(entry, of: member, decode: decode)
+    guard var stale = members[NameKey(name: member.name)], stale.id == member else {
+      remove(member.name)
+      return apply(entries, of: member, decode: decode)
     }
-    for key in stale.keys {
-      members[name]?.versions[key] = nil
-      setItem(nil, key, name)
+    let new = entries.filter {
+      stale.versions.removeValue(forKey: NameKey(name: $0.key)) != $0.version
     }
+    let gone = stale.versions.keys.map {
+      Entry(key: $0.name, value: [], version: 0, isDeleted: true)
+    }
+    apply(new + gone, of: member, decode: decode)
   }
 
   mutating func remove(_ member: String) {
-    let name = NameKey(name: member)
-    guard let indexed = members.removeValue(forKey: name) else { return }
-    for key in indexed.versions.keys { setItem(nil, key, name) }
+    guard let indexed = members.removeValue(forKey: NameKey(name: member)) else { return }
+    let changes = indexed.versions.keys.map {
+      ItemTree.Change(nil, at: position(of: $0.name, member))
+    }
+    root = ItemTree.applying(changes, to: root)
   }
 
-  private mutating func setItem(
-    _ content: (member: MemberID, value: Value)?,
-    _ key: NameKey,
-    _ member: NameKey
-  ) {
-    let key = String(decoding: key.name.utf8.dropFirst(prefixSize), as: UTF8.self)
-    let item = content.map { LiveView<Value>.Item(key: key, member: $0.member, value: $0.value) }
-    root = ItemTree.replacing(ItemPosition(key: key, member: member.name), with: item, in: root)
+  private func position(of key: String, _ member: String) -> ItemPosition {
+    var key = key
+    return key.withUTF8 {
+      ItemPosition(key: String(decoding: $0[prefixSize...], as: UTF8.self), member: member)
+    }
   }
 }

@@ -7,11 +7,11 @@ import GrapevineTransport
 /// Each read fetches the changed members and keys from the engine and applies them to the view's
 /// index. Values that fail to decode are left out.
 final class ViewSource<Value: Sendable>: Sendable {
-  /// The engine's current data for a member that has changed.
+  /// A member that has changed; its entries are found after the engine is unlocked.
   private enum Update {
     case unknown(name: String)
-    case changedKeys(Member, [Entry])
-    /// All of the member's entries in this view, to be found after the engine is unlocked.
+    case changedKeys(Member, () -> [Entry])
+    /// All of the member's entries in this view.
     case allKeys(Member, () -> [Entry])
   }
 
@@ -73,9 +73,9 @@ final class ViewSource<Value: Sendable>: Sendable {
     for update in updates {
       switch update {
       case .unknown(let name): index.remove(name)
-      case .changedKeys(let member, let entries):
+      case .changedKeys(let member, let find):
         guard member.isAvailable else { continue }
-        for entry in entries { index.apply(entry, of: member.id, decode: decode) }
+        index.apply(find(), of: member.id, decode: decode)
       case .allKeys(let member, let find):
         let entries = find()
         if !entries.isEmpty { owners.append(member.name) }
@@ -86,6 +86,7 @@ final class ViewSource<Value: Sendable>: Sendable {
         }
       }
     }
+    feed.recordSize(index.snapshot.count)
     return owners
   }
 
@@ -96,20 +97,15 @@ final class ViewSource<Value: Sendable>: Sendable {
     in engine: borrowing Engine,
     now: Instant
   ) -> Update {
-    guard let member = engine.member(named: name, now: now) else { return .unknown(name: name) }
+    guard let member = engine.member(named: name, now: now),
+      let snapshot = engine.entrySnapshot(of: member.id)
+    else { return .unknown(name: name) }
     switch (change, feed.selection) {
-    case (.keys(let keys), _):
-      var entries: [Entry] = []
-      for key in keys {
-        let deleted = Entry(key: key.name, value: [], version: 0, isDeleted: true)
-        entries.append(engine.entry(key.name, of: name) ?? deleted)
-      }
-      return .changedKeys(member, entries)
+    case (.keys(let keys), _): return .changedKeys(member) { keys.map { snapshot.entry($0.name) } }
     case (.everything, .key(let key)):
       let entry = engine.entry(key, of: name)
       return .allKeys(member) { entry.map { [$0] } ?? [] }
     case (.everything, .prefix(let prefix)):
-      guard let snapshot = engine.entrySnapshot(of: member.id) else { return .unknown(name: name) }
       let index = hub.views.index(of: name)
       return .allKeys(member) { index.withLock { $0.entries(withPrefix: prefix, in: snapshot) } }
     }

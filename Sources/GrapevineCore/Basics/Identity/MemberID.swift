@@ -56,8 +56,13 @@ package struct NameKey: Hashable, Sendable {
   }
 
   package func hash(into hasher: inout Hasher) {
-    for byte in name.utf8 { hasher.combine(byte) }
-    hasher.combine(UInt8(0xFF))
+    // The hasher takes a word as fast as a byte.
+    var word: UInt64 = 1
+    for byte in name.utf8 {
+      word = word << 8 | UInt64(byte)
+      if word >> 56 != 0 { hasher.combine(exchange(&word, with: 1)) }
+    }
+    hasher.combine(word)
   }
 }
 
@@ -85,6 +90,18 @@ extension String {
   ///
   /// This differs from `==`, which treats canonically equivalent strings as equal.
   package func hasSameBytes(as other: String) -> Bool {
-    utf8.elementsEqual(other.utf8)
+    utf8.count == other.utf8.count && compareBytes(with: other) == 0
+  }
+
+  /// Returns a number below, at or above zero, as this string's bytes sort before the other's, with
+  /// them or after them.
+  package func compareBytes(with other: String) -> Int {
+    let (first, second) = (utf8, other.utf8)
+    let left = first.span
+    let right = second.span
+    for index in 0..<Swift.min(left.count, right.count) where left[index] != right[index] {
+      return Int(left[index]) - Int(right[index])
+    }
+    return left.count - right.count
   }
 }

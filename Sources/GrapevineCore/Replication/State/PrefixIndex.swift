@@ -3,14 +3,23 @@ package struct EntrySnapshot: Sendable {
   package let member: MemberID
   let state: VersionedState
 
-  fileprivate func liveKeys(after version: Version, withPrefix prefix: String = "") -> [String] {
-    var keys: [String] = []
+  /// Returns the entry of `key`, or a tombstone if there is none.
+  package func entry(_ key: String) -> Entry {
+    state.find(key)?.entry ?? Entry(key: key, value: [], version: 0, isDeleted: true)
+  }
+
+  fileprivate func mapLiveEntries<Result>(
+    after version: Version,
+    _ transform: (StoredEntry) -> Result?
+  ) -> [Result] {
+    var results: [Result] = []
     state.forEach(after: version) { entry in
-      guard !entry.isDeleted, !entry.isReserved else { return true }
-      if case let key = entry.key, key.utf8.starts(with: prefix.utf8) { keys.append(key) }
+      if !entry.isDeleted, !entry.isReserved, let result = transform(entry) {
+        results.append(result)
+      }
       return true
     }
-    return keys
+    return results
   }
 }
 
@@ -29,20 +38,22 @@ package struct PrefixIndex: Sendable {
 
   package init() {}
 
-  /// Returns the live entries whose keys start with `prefix`, sorted by key.
+  /// Returns the live entries whose keys start with `prefix`, in any order.
   ///
   /// - Complexity: O((matches + changes) × log(entries)), amortized.
   package mutating func entries(withPrefix prefix: String, in snapshot: EntrySnapshot) -> [Entry] {
     searchCount += 1
-    var keys: [String] = []
-    if searchCount <= Self.scanLimit {
-      keys = snapshot.liveKeys(after: 0, withPrefix: prefix)
-    } else {
-      catchUp(with: snapshot)
-      for run in runs {
-        let start = run.partitionPoint { !Self.precedes($0, prefix) }
-        keys += run[start...].prefix { $0.utf8.starts(with: prefix.utf8) }
+    guard searchCount > Self.scanLimit else {
+      let bytes = Array(prefix.utf8)
+      return snapshot.mapLiveEntries(after: 0) {
+        $0.bytes[$0.header.key].starts(with: bytes) ? $0.entry : nil
       }
+    }
+    catchUp(with: snapshot)
+    var keys: [String] = []
+    for run in runs {
+      let start = run.partitionPoint { !Self.precedes($0, prefix) }
+      keys += run[start...].prefix { $0.utf8.starts(with: prefix.utf8) }
     }
     return Self.distinct(keys).compactMap { key in
       snapshot.state.find(key).flatMap { $0.isDeleted ? nil : $0.entry }
@@ -54,7 +65,7 @@ package struct PrefixIndex: Sendable {
     if snapshot.member != member || snapshot.state.version < version || isMostlyDeleted {
       (member, version, runs) = (snapshot.member, 0, [])
     }
-    var run = snapshot.liveKeys(after: version)
+    var run = snapshot.mapLiveEntries(after: version) { $0.key }
     version = snapshot.state.version
     guard !run.isEmpty else { return }
     while let last = runs.last, last.count <= 2 * run.count { run += runs.removeLast() }
@@ -68,6 +79,6 @@ package struct PrefixIndex: Sendable {
   }
 
   private static func precedes(_ first: String, _ second: String) -> Bool {
-    first.utf8.lexicographicallyPrecedes(second.utf8)
+    first.compareBytes(with: second) < 0
   }
 }
