@@ -19,6 +19,8 @@ final class NodeHub: Sendable {
 
   private struct State {
     var subscribers = ObjectList<Subscriber>()
+    /// The number of subscribers that take events about keys.
+    var entrySubscriberCount: Int = 0
     var leaveState = LeaveState.notRequested
     /// The instance that won a name conflict with this node and keeps the name.
     var successor: MemberID?
@@ -135,6 +137,11 @@ extension NodeHub {
 }
 
 extension NodeHub: NodeRuntimeDelegate {
+  var wantsEntries: Bool {
+    state.withLock { $0.entrySubscriberCount > 0 } || !views.isEmpty || log.wantsEntries
+      || journal != nil
+  }
+
   func collect(_ event: EngineEvent, now: Instant) {
     if case .message(let event) = event {
       messages.collect(event, now: now)
@@ -219,12 +226,17 @@ extension NodeHub {
         subscriber.queue.finish()
       } else {
         state.subscribers.append(subscriber)
+        if subscriber.queue.wantsEntries { state.entrySubscriberCount += 1 }
       }
     }
   }
 
   func remove(_ subscriber: Subscriber) {
-    state.withLock { $0.subscribers.remove(subscriber) }
+    state.withLock { state in
+      guard state.subscribers.contains(subscriber) else { return }
+      state.subscribers.remove(subscriber)
+      if subscriber.queue.wantsEntries { state.entrySubscriberCount -= 1 }
+    }
   }
 
   /// Drops the events that watchers and event streams haven't received yet.

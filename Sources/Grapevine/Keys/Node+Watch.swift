@@ -27,7 +27,7 @@ extension Node {
     _ body: @escaping @Sendable (Payload) -> Void,
     onMissed: @escaping @Sendable (_ count: Int, _ members: [Member]) -> Void = { _, _ in }
   ) -> WatchToken {
-    let queue = makeQueue { kind.payload($0) != nil }
+    let queue = makeQueue(wantsEntries: kind.isAboutKeys) { kind.payload($0) != nil }
     let subscriber = Subscriber(queue: queue, thread: loop.delivery) { notice in
       switch notice {
       case .event(let event): if let payload = kind.payload(event) { body(payload) }
@@ -48,6 +48,7 @@ extension Node {
   }
 
   func makeQueue(
+    wantsEntries: Bool = true,
     accepts: @escaping @Sendable (Event) -> Bool = { _ in true }
   ) -> EventQueue {
     EventQueue(
@@ -55,6 +56,7 @@ extension Node {
       byteLimit: watcherQueueByteLimit,
       runtime: runtime,
       log: log,
+      wantsEntries: wantsEntries,
       accepts: accepts
     )
   }

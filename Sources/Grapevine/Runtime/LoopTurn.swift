@@ -34,6 +34,7 @@ extension LoopTurn {
       let work = driver.state.withLock { state -> EngineDriver.PendingWork in
         guard state.isRunning else { return EngineDriver.PendingWork() }
         let now = MonotonicClock.now()
+        state.engine.reportsEntries = state.delegate?.wantsEntries ?? false
         if !isFed { body(&state.engine, now) }
         return state.drainOutputs(into: context.outbox, at: now)
       }

@@ -3,6 +3,8 @@ package import GrapevineTransport
 
 /// Receives the engine events and socket failures of a `NodeRuntime`.
 package protocol NodeRuntimeDelegate: AnyObject, Sendable {
+  /// Whether the delegate needs events for the keys of other members; read before each input.
+  var wantsEntries: Bool { get }
   /// Receives each event in order, under the engine's lock, and must only enqueue the event.
   func collect(_ event: EngineEvent, now: Instant)
   /// Called under the engine's lock when the node's own state has changed after `version`.
@@ -24,6 +26,7 @@ package protocol NodeRuntimeDelegate: AnyObject, Sendable {
 }
 
 extension NodeRuntimeDelegate {
+  package var wantsEntries: Bool { true }
   package func collectOwnChanges(after version: Version, in engine: borrowing Engine) -> Bool {
     false
   }

@@ -38,6 +38,9 @@ final class NodeLog: Sendable {
     }
   }
 
+  /// Whether the sink takes records about keys.
+  var wantsEntries: Bool { minimumLevel <= .debug }
+
   /// Adds a record and wakes the sink; don't call this under the engine's lock.
   func write(
     _ level: LogLevel,

@@ -71,6 +71,8 @@ extension ViewRouter {
 // MARK: Calls from the hub
 
 extension ViewRouter {
+  var isEmpty: Bool { state.withLock { $0.table.isEmpty } }
+
   func collect(_ event: Event) {
     switch event {
     case .keySet(let id, let entry): state.withLock { $0.record(entry.key, of: id.name) }
@@ -94,7 +96,7 @@ extension ViewRouter {
 
   /// Records this node's changes after `version`; returns whether there is something to deliver.
   func collectOwnChanges(after version: Version, in engine: borrowing Engine) -> Bool {
-    guard state.withLock({ !$0.table.isEmpty }) else { return false }
+    guard !isEmpty else { return false }
     let name = engine.localID.name
     if let keys = engine.ownKeys(changedAfter: version) {
       state.withLock { for key in keys { $0.record(key, of: name) } }

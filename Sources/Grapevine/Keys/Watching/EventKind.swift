@@ -4,6 +4,7 @@
 /// node.watch(.joined) { member in print("\(member) joined") }
 /// ```
 public struct EventKind<Payload: Sendable>: Sendable {
+  var isAboutKeys: Bool = false
   /// Extracts the payload from an event of this kind; returns nil for other events.
   let payload: @Sendable (Event) -> Payload?
 }
@@ -43,14 +44,16 @@ extension EventKind where Payload == MemberID {
 extension EventKind where Payload == (member: MemberID, entry: Entry) {
   /// A member's key has a new value.
   public static var keySet: EventKind {
-    EventKind { if case .keySet(let id, let entry) = $0 { (id, entry) } else { nil } }
+    EventKind(isAboutKeys: true) {
+      if case .keySet(let id, let entry) = $0 { (id, entry) } else { nil }
+    }
   }
 }
 
 extension EventKind where Payload == (member: MemberID, key: String, version: Version) {
   /// A member's key was deleted.
   public static var keyDeleted: EventKind {
-    EventKind {
+    EventKind(isAboutKeys: true) {
       if case .keyDeleted(let id, let key, let version) = $0 { (id, key, version) } else { nil }
     }
   }

@@ -28,6 +28,8 @@ final class EventQueue: Sendable {
     }
   }
 
+  /// Whether the filter can accept events about keys.
+  let wantsEntries: Bool
   private let state: Locked<State>
   private let byteLimit: Int
   private let accepts: @Sendable (Event) -> Bool
@@ -38,10 +40,12 @@ final class EventQueue: Sendable {
     byteLimit: Int,
     runtime: NodeRuntime,
     log: NodeLog,
+    wantsEntries: Bool,
     accepts: @escaping @Sendable (Event) -> Bool
   ) {
     state = Locked(State(events: BoundedQueue(limit: limit), runtime: runtime))
     self.byteLimit = byteLimit
+    self.wantsEntries = wantsEntries
     self.accepts = accepts
     self.log = log
   }

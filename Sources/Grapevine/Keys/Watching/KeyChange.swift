@@ -25,7 +25,7 @@ extension EventKind where Payload == KeyChange {
   /// - Parameter prefix: The prefix, compared byte by byte; an empty one matches all keys.
   /// - Returns: A kind for ``Node/watch(_:_:onMissed:)``.
   public static func keys(withPrefix prefix: String) -> EventKind {
-    EventKind { event in
+    EventKind(isAboutKeys: true) { event in
       let change: KeyChange
       switch event {
       case .keySet(let id, let entry):

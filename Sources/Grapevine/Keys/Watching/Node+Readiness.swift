@@ -31,7 +31,7 @@ extension Node {
     timeout: Duration = .seconds(60)
   ) async throws(NodeError) -> Member {
     try hub.checkActive(self.name)
-    let subscriber = Subscriber(queue: makeQueue { $0.mayMakeReady(name) })
+    let subscriber = Subscriber(queue: makeQueue { $0.mayMakeReady(name, with: keys) })
     hub.add(subscriber)
     defer { hub.remove(subscriber) }
     let member: Member? = await loop.run(atMost: timeout) {
@@ -61,8 +61,9 @@ extension Member {
 
 extension Event {
   /// Returns whether this event could make the member `name` live with all required keys.
-  fileprivate func mayMakeReady(_ name: String) -> Bool {
+  fileprivate func mayMakeReady(_ name: String, with keys: Set<String>) -> Bool {
     switch self {
+    case .keySet(_, let entry) where !keys.contains(entry.key): false
     case .joined(let id), .up(let id), .keySet(let id, _), .replaced(_, by: let id):
       id.name.trimmed.hasSameBytes(as: name.trimmed)
     default: false

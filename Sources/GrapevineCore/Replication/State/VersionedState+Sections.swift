@@ -6,6 +6,7 @@ package enum VisibleChange: Hashable, Sendable {
 
 /// Collects the changes that applying a section or snapshot makes, so that events can be emitted.
 package struct ChangeLog: Sendable {
+  /// Whether to record the user's entries; reserved entries always count.
   package var isRecording: Bool
   package var changes: [VisibleChange] = []
   /// The number of entries that were stored or removed.
@@ -33,12 +34,12 @@ package struct ChangeLog: Sendable {
   }
 
   package mutating func recordDeleted(_ entry: StoredEntry?, at version: Version) {
-    guard isRecording, let entry, !entry.isDeleted else { return }
+    guard let entry, !entry.isDeleted else { return }
     guard !entry.isReserved else {
       hasRoleChanged = true
       return
     }
-    changes.append(.deleted(key: entry.key, version: version))
+    if isRecording { changes.append(.deleted(key: entry.key, version: version)) }
   }
 }
 
@@ -105,11 +106,15 @@ extension VersionedState {
       log.recordDeleted(removed, at: header.version)
       return
     }
-    if header.isDeleted, log.isRecording {
+    // The first byte rules out nearly all keys that aren't reserved.
+    let isLogged =
+      log.isRecording
+      || !header.key.isEmpty && bytes[header.key.lowerBound] == ReservedKeys.prefix.utf8.first
+    if header.isDeleted, isLogged {
       log.recordDeleted(find(bytes, header.key), at: header.version)
     }
     put(header, bytes)
-    if !header.isDeleted, log.isRecording, let entry = self.log.last { log.recordSet(entry) }
+    if !header.isDeleted, isLogged, let entry = self.log.last { log.recordSet(entry) }
   }
 
   /// Applies a snapshot atomically, or leaves the state unchanged.
@@ -137,7 +142,7 @@ extension VersionedState {
       compacted: snapshot.progress.compacted
     )
     log.appliedCount += snapshot.entries.entryCount
-    if log.isRecording { recordDifferences(from: previous, snapshot, &log) }
+    recordDifferences(from: previous, snapshot, &log)
     return .accepted
   }
 
