@@ -48,6 +48,9 @@ struct Epoll: ~Copyable, Sendable {
     descriptor = try System.makeEpoll()
   }
 
+  /// The descriptor, which is readable while this instance has events.
+  var rawDescriptor: CInt { descriptor.rawValue }
+
   /// Registers a descriptor in level-triggered mode.
   borrowing func add(
     _ watched: CInt,
@@ -63,14 +66,6 @@ struct Epoll: ~Copyable, Sendable {
     as id: RegistrationID
   ) throws(SystemError) {
     try control(EPOLL_CTL_ADD, watched.rawValue, EPOLLIN.rawValue | EPOLLET.rawValue, id)
-  }
-
-  /// Registers another epoll instance, which stays readable while it has pending events.
-  borrowing func add(
-    _ other: borrowing Epoll,
-    as id: RegistrationID
-  ) throws(SystemError) {
-    try control(EPOLL_CTL_ADD, other.descriptor.rawValue, EPOLLIN.rawValue, id)
   }
 
   /// Changes the interest of a registered descriptor.

@@ -1,3 +1,4 @@
+internal import CGrapevineLinux
 internal import Synchronization
 
 /// An event loop: one thread that waits for sockets and deadlines on behalf of many clients.
@@ -5,19 +6,25 @@ internal import Synchronization
 /// The thread exits and closes its descriptors once this object has been released and no client is
 /// attached. Every method may be called from any thread, including the loop's own.
 package final class EventLoop: Sendable {
+  /// Runs callbacks that may block.
+  package let delivery: DeliveryThread
   private let shared: Shared
   private let spareOutboxes = Locked<[DatagramOutbox]>([])
 
   /// Starts a loop.
   ///
-  /// - Parameter name: The thread's name in debuggers, truncated to 15 bytes.
+  /// - Parameters:
+  ///   - name: The thread's name in debuggers, truncated to 15 bytes.
+  ///   - startStandby: Starts the standby thread; tests can replace it.
   /// - Throws: A system error if a descriptor or the thread can't be created.
-  package init(name: String = "grapevine") throws(SystemError) {
+  package init(
+    name: String = "grapevine",
+    startStandby: @escaping DeliveryThread.Starter = DeliveryThread.startNative
+  ) throws(SystemError) {
     let shared = try Shared()
-    try NativeThread.start(name: name) {
-      LoopThread(shared).run()
-    }
-    self.shared = shared
+    let delivery = DeliveryThread(shared, start: startStandby)
+    try NativeThread.start(name: name) { delivery.run(shared) }
+    (self.shared, self.delivery) = (shared, delivery)
   }
 
   deinit {
@@ -26,7 +33,7 @@ package final class EventLoop: Sendable {
 }
 
 extension EventLoop {
-  /// Whether the caller is running on the loop's thread.
+  /// Whether the caller runs the loop now; a delivery doesn't.
   package var isCurrent: Bool { shared.isCurrent }
 
   /// Adds a client and blocks until it is attached; must not be called on the loop's thread.
@@ -78,6 +85,15 @@ extension EventLoop {
   package func poke(_ id: ClientID) {
     shared.submit(.poke(id))
   }
+
+  /// Makes a system call that can fail only for an invalid argument, which is a bug.
+  static func require<Result>(_ purpose: StaticString, _ call: () throws -> Result) -> Result {
+    do {
+      return try call()
+    } catch {
+      preconditionFailure("an event loop can't \(purpose): \(error)")
+    }
+  }
 }
 
 /// A request to the loop's thread, which any thread can submit.
@@ -97,6 +113,8 @@ extension EventLoop {
     /// It is separate so that many busy datagram sockets can't starve the streams.
     let streamEpoll: Epoll
     let timer: Descriptor
+    /// Contains only ``epoll``, for the thread that stands by during deliveries.
+    private let standby: Epoll
     private let wakeUp: Descriptor
     private let commands = Locked<[LoopCommand]>([])
     /// Whether `commands` is non-empty; can be read without the lock.
@@ -113,11 +131,13 @@ extension EventLoop {
     init() throws(SystemError) {
       epoll = try Epoll()
       streamEpoll = try Epoll()
+      standby = try Epoll()
       timer = try System.makeTimer()
       wakeUp = try System.makeEventCounter()
       try epoll.addSignal(wakeUp, as: Self.wakeUpRegistration)
       try epoll.addSignal(timer, as: Self.timerRegistration)
-      try epoll.add(streamEpoll, as: Self.streamsRegistration)
+      try epoll.add(streamEpoll.rawDescriptor, .readable, as: Self.streamsRegistration)
+      try standby.add(epoll.rawDescriptor, [], as: Self.wakeUpRegistration)
     }
 
     var isCurrent: Bool { threadID.load(ordering: .relaxed) == NativeThread.currentID }
@@ -126,6 +146,8 @@ extension EventLoop {
     func adoptThread() {
       threadID.store(NativeThread.currentID, ordering: .relaxed)
     }
+
+    func disownThread() { threadID.store(0, ordering: .relaxed) }
 
     func makeClientID() -> ClientID {
       ClientID(rawValue: nextClientID.add(1, ordering: .relaxed).newValue)
@@ -137,11 +159,27 @@ extension EventLoop {
         $0.append(command)
         hasPendingCommands.store(true, ordering: .relaxed)
       }
-      guard isAsleep.exchange(false, ordering: .acquiringAndReleasing) else { return }
-      do {
-        try System.signal(wakeUp)
-      } catch {
-        preconditionFailure("a loop can't be woken: \(error)")
+      wake()
+    }
+
+    /// Wakes the loop if it is asleep.
+    func wake() {
+      if isAsleep.exchange(false, ordering: .acquiringAndReleasing) { signal() }
+    }
+
+    /// Gives the loop an event.
+    func signal() { require("be woken") { try System.signal(wakeUp) } }
+
+    /// Sets whether the loop's events end ``waitOnStandby()``.
+    func setStandby(isOn: Bool) {
+      require("switch its standby") {
+        try standby.modify(epoll.rawDescriptor, isOn ? .readable : [], as: Self.wakeUpRegistration)
+      }
+    }
+
+    func waitOnStandby() {
+      withUnsafeTemporaryAllocation(of: epoll_event.self, capacity: 1) { events in
+        _ = require("stand by") { try standby.wait(into: events, mayBlock: true) }
       }
     }
 

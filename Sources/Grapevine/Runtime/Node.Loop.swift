@@ -3,12 +3,13 @@ package import GrapevineTransport
 extension Node {
   /// An event loop that several nodes of a process can share.
   ///
-  /// One thread serves the sockets and the protocol of all its nodes. A second thread, started on
-  /// demand, calls watchers, observers and log sinks; a third serves status pages. Each node
-  /// retains its loop, and the loop stops when the last reference to it is released.
+  /// One thread serves the sockets and the protocol of all its nodes, and calls watchers, observers
+  /// and log sinks. A second thread takes over the protocol during such a call; a third serves
+  /// status pages. Each node retains its loop, and the loop stops when the last reference to it is
+  /// released.
   public final class Loop: Sendable {
     package let eventLoop: EventLoop
-    let delivery = DeliveryThread()
+    var delivery: DeliveryThread { eventLoop.delivery }
     package let sleepers = Sleepers()
     let sleepersID: ClientID
     let resolver: Resolver
@@ -43,7 +44,6 @@ extension Node {
 
     deinit {
       eventLoop.removeSoon(sleepersID)
-      delivery.stop()
     }
   }
 }

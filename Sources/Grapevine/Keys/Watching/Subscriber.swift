@@ -1,3 +1,5 @@
+import GrapevineTransport
+
 /// Connects an event queue to its consumer: a watcher on the delivery thread, or an event stream's
 /// readers.
 final class Subscriber: Sendable {

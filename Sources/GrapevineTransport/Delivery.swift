@@ -1,4 +1,4 @@
-import Synchronization
+internal import Synchronization
 
 /// Schedules the callbacks of one watcher or log sink on the delivery thread, in order and in
 /// batches.
@@ -38,11 +38,6 @@ package final class Delivery: Sendable {
       return hasPending() && markScheduled()
     }
     return true
-  }
-
-  /// Cancels a scheduled batch that can't run, so that the next `wake` schedules another.
-  func cancelBatch() {
-    isScheduled.store(false, ordering: .sequentiallyConsistent)
   }
 
   /// Sets `isScheduled`; returns false if it was already set.

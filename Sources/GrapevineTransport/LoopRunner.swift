@@ -1,8 +1,8 @@
 internal import CGrapevineLinux
 internal import GrapevineCore
 
-/// The body of an event loop's thread: runs commands, fires deadlines and dispatches events.
-final class LoopThread {
+/// Runs an event loop's commands, deadlines and events, on one thread at a time.
+final class LoopRunner {
   private let shared: EventLoop.Shared
   private let context: EventLoop.Context
   private let events: UnsafeMutableBufferPointer<epoll_event>
@@ -11,7 +11,7 @@ final class LoopThread {
   private var callbackCount = 0
   private var commands: [LoopCommand] = []
   private var hasOwner = true
-  /// When the timer expires; the timer is not rearmed if it would only fire too early.
+  /// When the timer expires.
   private var armedDeadline = Instant.never
 
   /// The maximum number of events per iteration; further events wait for the next iteration.
@@ -32,19 +32,34 @@ final class LoopThread {
   }
 }
 
-extension LoopThread {
-  /// Runs until the `EventLoop` has been released and no clients remain.
-  func run() {
-    shared.adoptThread()
-    while true {
-      runCommands()
-      guard hasOwner || context.clientCount > 0 else { return }
-      let now = MonotonicClock.now()
-      fireDeadlines(at: now)
-      let count = waitForEvents(now: now)
-      context.polledAt = MonotonicClock.now()
-      handleEvents(count: count)
+extension LoopRunner {
+  /// Whether the `EventLoop` has been released and no clients remain.
+  var hasEnded: Bool { !hasOwner && context.clientCount == 0 }
+
+  /// Handles the events that are ready, and returns whether there were any.
+  @discardableResult
+  func runOnce(mayBlock: Bool) -> Bool {
+    let count = EventLoop.require("wait") {
+      try shared.epoll.wait(into: events, mayBlock: mayBlock)
     }
+    guard count > 0 else { return false }
+    shared.markAwake()
+    context.polledAt = MonotonicClock.now()
+    handleEvents(count: count)
+    prepare()
+    return true
+  }
+
+  /// Runs what is due, and makes sure that all further work shows as an event.
+  func prepare() {
+    runCommands()
+    let now = MonotonicClock.now()
+    fireDeadlines(at: now)
+    let deadline = context.earliestDeadline
+    guard deadline > now, shared.prepareToSleep() else { return shared.signal() }
+    guard deadline != armedDeadline, deadline != .never else { return }
+    EventLoop.require("set its timer") { try System.arm(shared.timer, at: deadline) }
+    armedDeadline = deadline
   }
 
   /// Runs the pending commands; called after every callback, since a callback may remove a client.
@@ -81,23 +96,6 @@ extension LoopThread {
     }
   }
 
-  /// Blocks until there is work to do; returns the number of events.
-  private func waitForEvents(now: Instant) -> Int {
-    let deadline = context.earliestDeadline
-    let isIdle = deadline > now && shared.prepareToSleep()
-    defer { shared.markAwake() }
-    do {
-      if isIdle, deadline < armedDeadline || armedDeadline <= now, deadline != .never {
-        try System.arm(shared.timer, at: deadline)
-        armedDeadline = deadline
-      }
-      return try shared.epoll.wait(into: events, mayBlock: isIdle)
-    } catch {
-      // `EINTR` is retried, and any other error means an invalid argument, which is a bug.
-      preconditionFailure("an event loop can't wait: \(error)")
-    }
-  }
-
   private func handleEvents(count: Int) {
     for event in events[..<count] {
       let id = RegistrationID(rawValue: event.data.u64)
@@ -122,14 +120,12 @@ extension LoopThread {
 
   private func pollStreams() {
     callbackCount = 0
-    do {
-      let count = try shared.streamEpoll.wait(into: streamEvents, mayBlock: false)
-      for event in streamEvents[..<count] {
-        context.dispatch(RegistrationID(rawValue: event.data.u64), Readiness(event))
-        runCommands()
-      }
-    } catch {
-      preconditionFailure("an event loop can't look at its streams: \(error)")
+    let count = EventLoop.require("look at its streams") {
+      try shared.streamEpoll.wait(into: streamEvents, mayBlock: false)
+    }
+    for event in streamEvents[..<count] {
+      context.dispatch(RegistrationID(rawValue: event.data.u64), Readiness(event))
+      runCommands()
     }
   }
 }
