@@ -42,6 +42,8 @@ struct SizeTests {
     )
     try await exchange("few 20 300", nodes)
     try await exchange("many 200 300", nodes)
+    // Whether whole entries fill a packet depends on timing, but the pieces of a large one do.
+    try await exchange("large 1 5000", nodes)
     let count = try fragmentCount(in: lab)
     #expect((count > 0) == (packetSize != nil), "\(count) fragments")
   }
