@@ -6,6 +6,8 @@
 struct Connections: Sendable {
   /// The members that observe this node, and so get its heartbeats anyway.
   var observers: [MemberKey] = []
+  /// Whether a peer has kept lacking an update, and so can't pass it on to its own contacts.
+  var hasStalledPeer: Bool = false
   /// How long packets have recently waited inside this process, for a dial or for a thread.
   private(set) var delay: TimeAmount = .zero
 
@@ -13,6 +15,9 @@ struct Connections: Sendable {
   static var meshLimit: Int { 8 }
   /// The longest delay that counts, in intervals.
   static var delayLimit: Int { 32 }
+
+  /// The number of intervals for which a peer may lack the same update before it counts as stalled.
+  static var stallLimit: Int { 8 }
 
   /// Returns how many places after a node its contacts lie: 1, 3, 9, 18, 36 and so on.
   ///

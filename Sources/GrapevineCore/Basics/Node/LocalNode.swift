@@ -207,7 +207,11 @@ extension LocalNode {
 extension LocalNode {
   /// Returns the slot of a random live peer, or nil if there is none; see ``Connections``.
   mutating func randomLiveMember() -> Int? {
-    guard !prefersContacts else { return randomLiveMembers(1).first }
+    prefersContacts ? randomLiveMembers(1).first : anyLiveMember()
+  }
+
+  /// Returns the slot of a random live peer, which needn't be a contact.
+  mutating func anyLiveMember() -> Int? {
     func isEligible(_ slot: Int) -> Bool {
       members.isLive(slot) && members.key(inSlot: slot) != key
     }

@@ -223,5 +223,19 @@ extension Exchange {
     } else if diff.confirmedVersion != nil {
       introductionCount = 0
     }
+    if node.prefersContacts, !isPaced, !diff.missing.isEmpty { recordLack(diff.missing, &node) }
+  }
+
+  /// Notices a peer that doesn't take an update, for example because it is at a limit.
+  private mutating func recordLack(_ missing: [PendingSection], _ node: inout LocalNode) {
+    guard let lack,
+      missing.contains(where: { ($0.key, $0.replica.version) == (lack.key, lack.version) })
+    else {
+      let item = missing[node.random.index(missing.count)]
+      return lack = (item.key, item.replica.version, node.clock)
+    }
+    if node.clock.since(lack.since) >= Connections.stallLimit * node.interval {
+      node.connections.hasStalledPeer = true
+    }
   }
 }

@@ -5,6 +5,8 @@ package struct Exchange: Sendable {
   package var noProgressCount = 0
   /// One of the members in the last request, as this node held it then.
   var requested: DigestEntry?
+  /// A member of which the peer has an old version, and when this node first saw that.
+  var lack: (key: MemberKey, version: Version, since: Instant)?
   /// The number of consecutive digests that the peer didn't answer.
   package var unansweredCount = 0
   /// The number of consecutive digests showing that the peer doesn't know this node.
@@ -64,6 +66,7 @@ package struct Exchange: Sendable {
 
   /// Resets the exchange, because both nodes have the same state.
   package mutating func reset() {
+    lack = nil
     noProgressCount = 0
     unansweredCount = 0
     introductionCount = 0

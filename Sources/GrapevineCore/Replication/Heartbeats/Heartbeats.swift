@@ -80,7 +80,13 @@ extension Heartbeats {
     let targets = isRoundRobin ? observers[turn...].prefix(1) : observers[...]
     Self.send(to: targets, isScheduled: true, &node)
     if isRoundRobin, widensFanout { Self.sendToRandomMembers(insteadOf: observers, &node) }
-    if roundCount % (isRoundRobin && !widensFanout ? 16 : 4) == 0 { Self.sendToRandomMember(&node) }
+    if exchange(&node.connections.hasStalledPeer, with: false) {
+      if let slot = node.anyLiveMember() {
+        Self.send(to: node.members.endpoint(inSlot: slot), &node)
+      }
+    } else if roundCount % (isRoundRobin && !widensFanout ? 16 : 4) == 0 {
+      Self.sendToRandomMember(&node)
+    }
     if let start = network.massFailureStart { Self.sendToSurvivor(heardSince: start, &node) }
   }
 
