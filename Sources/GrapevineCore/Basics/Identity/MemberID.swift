@@ -72,11 +72,11 @@ package struct NamePrefix: Comparable {
   private var low: UInt64 = 0
 
   package init(_ name: String) {
-    var index = 0
-    for byte in name.utf8.prefix(16) {
-      let shifted = UInt64(byte) << UInt64(56 - index % 8 * 8)
+    let text = name.utf8
+    let bytes = text.span
+    for index in 0..<min(bytes.count, 16) {
+      let shifted = UInt64(bytes[index]) &<< UInt64(56 - index % 8 * 8)
       if index < 8 { high |= shifted } else { low |= shifted }
-      index += 1
     }
   }
 

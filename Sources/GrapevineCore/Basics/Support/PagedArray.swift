@@ -1,5 +1,6 @@
 /// An array of a fixed size whose copies share pages, so that a write copies only one page.
-struct PagedArray<Element: Sendable>: RandomAccessCollection, Sendable {
+struct PagedArray<Element: Sendable>: Sendable {
+  private(set) var count: Int = 0
   /// The first page is apart, so that a small array takes one allocation.
   private var head: [Element] = []
   private var tail: [[Element]] = []
@@ -10,19 +11,17 @@ struct PagedArray<Element: Sendable>: RandomAccessCollection, Sendable {
 
   /// Creates an array whose `count` is a power of two.
   init(repeating element: Element, count: Int) {
-    head = Array(repeating: element, count: Swift.min(count, Self.pageSize))
+    self.count = count
+    head = Array(repeating: element, count: min(count, Self.pageSize))
     if count > Self.pageSize { tail = Array(repeating: head, count: count / Self.pageSize - 1) }
   }
 
-  var startIndex: Int { 0 }
-  var endIndex: Int { head.count + tail.count * Self.pageSize }
-
   subscript(index: Int) -> Element {
     @inline(__always) get {
-      index < Self.pageSize ? head[index] : tail[index / Self.pageSize - 1][index % Self.pageSize]
+      index < head.count ? head[index] : tail[index / Self.pageSize - 1][index % Self.pageSize]
     }
     @inline(__always) set {
-      if index < Self.pageSize {
+      if index < head.count {
         head[index] = newValue
       } else {
         tail[index / Self.pageSize - 1][index % Self.pageSize] = newValue

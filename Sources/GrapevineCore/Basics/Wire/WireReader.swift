@@ -65,6 +65,7 @@ package struct WireReader: Sendable {
   }
 
   /// Reads a LEB128 number, which must not exceed `limit`.
+  @inline(__always)
   package mutating func count(
     _ bytes: Span<UInt8>,
     limit: Int

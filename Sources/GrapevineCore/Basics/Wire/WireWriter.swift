@@ -30,5 +30,5 @@ extension [UInt8] {
 
 /// Returns the size of `value` in LEB128 encoding, in bytes.
 package func varintSize(_ value: UInt64) -> Int {
-  value == 0 ? 1 : (70 - value.leadingZeroBitCount) / 7
+  value < 0x80 ? 1 : (70 - value.leadingZeroBitCount) / 7
 }

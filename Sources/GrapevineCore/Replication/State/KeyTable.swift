@@ -50,7 +50,8 @@ struct KeyTable: Sendable {
 
 extension KeyTable {
   func find(_ key: Span<UInt8>, _ range: Range<Int>, in log: EntryLog) -> EntryLog.Position? {
-    index(of: key, range, tag(of: key, range), in: log).map { cells[$0].position }
+    guard cells.count > 0 else { return nil }
+    return probe(for: key, range, tag(of: key, range), in: log).position
   }
 
   /// Maps a key to `position` in `log`, and returns the key's previous position, if any.
@@ -61,14 +62,12 @@ extension KeyTable {
     in log: EntryLog
   ) -> EntryLog.Position? {
     let cell = Cell(tag: tag(of: key, range), position)
-    if let index = index(of: key, range, cell.tag, in: log) {
-      let previous = cells[index].position
-      cells[index] = cell
-      return previous
-    }
-    if (usedCount + 1) * 4 > cells.count * 3 { grow(for: log.entryCount) }
-    insert(cell)
-    return nil
+    if cells.count == 0 { grow(for: log.entryCount) }
+    let (index, previous) = probe(for: key, range, cell.tag, in: log)
+    cells[index] = cell
+    if previous == nil { usedCount += 1 }
+    if usedCount * 4 > cells.count * 3 { grow(for: log.entryCount) }
+    return previous
   }
 
   /// Removes a key and returns its position.
@@ -77,9 +76,9 @@ extension KeyTable {
     _ range: Range<Int>,
     in log: EntryLog
   ) -> EntryLog.Position? {
-    guard let index = index(of: key, range, tag(of: key, range), in: log) else { return nil }
-    let position = cells[index].position
-    cells[index] = .removed
+    guard cells.count > 0 else { return nil }
+    let (index, position) = probe(for: key, range, tag(of: key, range), in: log)
+    if position != nil { cells[index] = .removed }
     return position
   }
 
@@ -105,9 +104,13 @@ extension KeyTable {
   private mutating func grow(for count: Int) {
     let old = cells
     removeAll(reserving: count)
-    for cell in old where !cell.isEmpty && !cell.isRemoved { insert(cell) }
+    for index in 0..<old.count {
+      let cell = old[index]
+      if !cell.isEmpty, !cell.isRemoved { insert(cell) }
+    }
   }
 
+  @inline(__always)
   private mutating func insert(_ cell: Cell) {
     let mask = cells.count - 1
     var index = Int(cell.tag) & mask
@@ -116,23 +119,23 @@ extension KeyTable {
     usedCount += 1
   }
 
-  /// Returns the index of a key's cell; the keys themselves are stored in `log`.
-  private func index(
-    of key: Span<UInt8>,
+  /// Returns a key's cell and its position in `log`, or else the empty cell that the key would take.
+  @inline(__always)
+  private func probe(
+    for key: Span<UInt8>,
     _ range: Range<Int>,
     _ tag: UInt32,
     in log: EntryLog
-  ) -> Int? {
-    guard !cells.isEmpty else { return nil }
+  ) -> (index: Int, position: EntryLog.Position?) {
     let mask = cells.count - 1
     var index = Int(tag) & mask
     while case let cell = cells[index], !cell.isEmpty {
       if cell.tag == tag, !cell.isRemoved, log.hasKey(key, range, at: cell.position) {
-        return index
+        return (index, cell.position)
       }
       index = (index + 1) & mask
     }
-    return nil
+    return (index, nil)
   }
 
   private func tag(of key: Span<UInt8>, _ range: Range<Int>) -> UInt32 {

@@ -19,6 +19,7 @@ struct StateContent: Sendable {
   }
 
   /// The memory in use, in bytes.
+  @inline(__always)
   var footprint: Int { log.footprint + table.footprint }
 
   /// Returns the entry for `key`, which may be a tombstone.

@@ -32,6 +32,7 @@ package struct VersionedState: Sendable {
   var log: EntryLog { content.log }
 
   /// The memory in use, in bytes.
+  @inline(__always)
   package var footprint: Int { content.footprint }
   package var entryCount: Int { content.log.entryCount }
   /// The number of entries that are not deleted, including reserved ones.
