@@ -24,8 +24,9 @@ import Testing
           lo:  1000      20    0    0    0     0          0         0     2345      20    0
         eth0:     1       1    0    0    0     0          0         0        9       1    0
       """
-    #expect(KernelCounters.loopbackBytesOut(devices) == 2_345)
-    #expect(KernelCounters.loopbackBytesOut("  eth0: 1 2 3") == nil)
+    #expect(KernelCounters.loopbackOut(devices)?.bytes == 2_345)
+    #expect(KernelCounters.loopbackOut(devices)?.packets == 20)
+    #expect(KernelCounters.loopbackOut("  eth0: 1 2 3") == nil)
   }
 
   @Test func `memory and clocks of this process can be read`() {

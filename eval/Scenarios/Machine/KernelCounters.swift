@@ -5,7 +5,7 @@ package enum KernelCounters {
   /// The UDP packets sent and the bytes sent over loopback, or nil if `/proc` can't be read.
   package static var current: TrafficCount? {
     guard let packets = try? udpPacketsOut(readFile("/proc/net/snmp")),
-      let bytes = try? loopbackBytesOut(readFile("/proc/net/dev"))
+      let bytes = loopback?.bytes
     else { return nil }
     // Subtract the IP and UDP headers, which the interface's byte count includes.
     let headers = TrafficCount.headerSize * packets
@@ -14,9 +14,7 @@ package enum KernelCounters {
 
   /// All that the loopback device has carried, with headers.
   package static var loopback: (bytes: Double, packets: Double)? {
-    let fields = procFields("lo", in: try? readFile("/proc/net/dev")).first ?? []
-    let numbers = fields.compactMap { Double($0) }
-    return numbers.count < 2 ? nil : (numbers[0], numbers[1])
+    try? loopbackOut(readFile("/proc/net/dev"))
   }
 
   /// The number of established TCP sockets; a connection on loopback has two.
@@ -35,8 +33,9 @@ package enum KernelCounters {
     return zip(lines[0], lines[1]).first { $0.0 == name }.flatMap { Double($0.1) }
   }
 
-  /// Parses the bytes sent over loopback: the ninth number on the `lo:` line of `/proc/net/dev`.
-  static func loopbackBytesOut(_ text: String) -> Double? {
-    procFields("lo", in: text).first?.dropFirst(8).first.flatMap { Double($0) }
+  /// Parses what was sent over loopback: the ninth and tenth number for `lo` in `/proc/net/dev`.
+  static func loopbackOut(_ text: String) -> (bytes: Double, packets: Double)? {
+    let numbers = procFields("lo", in: text).first?.compactMap { Double($0) } ?? []
+    return numbers.count < 10 ? nil : (numbers[8], numbers[9])
   }
 }
