@@ -1,4 +1,4 @@
-# Runs stages: those of the gate one by one, and then the others in two lanes.
+# Runs stages: the build, then the rest of the gate in two lanes, and then the others in two lanes.
 #
 # Stages in real time mostly wait, and run one by one in the first lane. The second lane uses the
 # idle processors at the lowest priority: it makes their builds, and runs the other stages.
@@ -11,10 +11,14 @@ lock_checkout() {
 }
 
 run_stages() {
-  local stage first=() in_real_time=() computing=()
+  local stage first=() checks=() simulations=() in_real_time=() computing=()
   for stage; do
-    if [[ " ${gate[*]} " == *" $stage "* ]]; then
+    if [[ $stage == lint || $stage == build ]]; then
       first+=("$stage")
+    elif [[ $stage == seeds && $* == *build* ]]; then
+      simulations+=("$stage")
+    elif [[ " ${gate[*]} " == *" $stage "* ]]; then
+      checks+=("$stage")
     elif grep -qx in_real_time ".ci/stages/$stage.sh"; then
       in_real_time+=("$stage")
     else
@@ -24,11 +28,14 @@ run_stages() {
   trap 'end_descendants $$; echo "interrupted; what has passed is recorded"; exit 130' INT QUIT TERM HUP
   start_lane run_each "${first[@]}"
   wait
+  start_lane run_each "${checks[@]}"
+  start_lane when_idle run_each "${simulations[@]}"
+  wait
   if ((${#in_real_time[@]} == 0)); then
     start_lane run_each "${computing[@]}"
   else
     start_lane run_each "${in_real_time[@]}"
-    start_lane run_beside
+    start_lane when_idle run_beside
   fi
   wait
 }
@@ -40,10 +47,15 @@ start_lane() {
   set +m
 }
 
-run_beside() {
-  local stage is_quiet=yes
+when_idle() {
+  local is_quiet=yes
   # A nice value would not last: SwiftPM resets it for the compilers.
   chrt --idle --pid 0 "$BASHPID"
+  "$@"
+}
+
+run_beside() {
+  local stage
   for stage in "${in_real_time[@]}"; do
     # If this fails, the stage itself repeats the failure and shows it.
     ONLY_BUILD=1 bash ".ci/stages/$stage.sh" 8>&- >/dev/null 2>&1 || true
