@@ -50,6 +50,23 @@ import Testing
     #expect(simulation.destinationCounts.reduce(0, +) <= 13 * 40)
   }
 
+  @Test func `a node reaches beyond its contacts after they refused an update for eight intervals`()
+    throws
+  {
+    var configuration = GossipConfiguration()
+    configuration.sendsOverConnections = true
+    configuration.remoteStateLimit = 0
+    let simulation = Simulation.cluster(24, seed: 7, configuration: configuration)
+    try simulation.run(for: .seconds(6))
+    simulation.recordDestinations()
+    _ = try simulation.set(0, "key", "value")
+    try simulation.run(for: configuration.interval * 8)
+    let before = simulation.destinationCounts[0]
+    #expect(before <= 12)
+    try simulation.run(for: .seconds(20))
+    #expect(simulation.destinationCounts[0] > 12)
+  }
+
   @Test(arguments: 1...3 as ClosedRange<UInt64>)
   func `the report of a killed process doesn't travel through it`(seed: UInt64) throws {
     let simulation = try settled(40, seed: seed)

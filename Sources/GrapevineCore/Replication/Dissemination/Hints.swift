@@ -11,7 +11,7 @@ struct Hints: Sendable {
   private(set) var dueAt: Instant = .never
 
   /// How long a hint gathers changes on a free link; that covers two pushes of a busy collector.
-  private static var delay: TimeAmount { .milliseconds(25) }
+  private static var delay: TimeAmount { Collector.delay + .milliseconds(5) }
   /// The maximum number of hints in an interval that go to all observers.
   private static var wideLimit: Int { 4 }
 
