@@ -9,6 +9,8 @@ struct FailedPulls: Sendable {
   private var streak: (count: Int, start: Instant, end: Instant) = (0, .zero, .zero)
   /// The peer of the first of those answers, until another peer's answer is lost too.
   private var onlyPeer: MemberKey?
+  /// The members in the first of those pulls that may still have changes.
+  private var unanswered: [MemberKey] = []
 
   /// The number of lost answers, and their least duration, that show that packets don't arrive.
   private static var stuck: (count: Int, time: TimeAmount) { (4, .seconds(2)) }
@@ -28,16 +30,22 @@ struct FailedPulls: Sendable {
 
   mutating func recordProgress() { streak.count = 0 }
 
+  /// Records a whole answer without changes; a sole writer gets no other answers to its sweep.
+  mutating func recordUnchanged(_ members: [MemberKey]) {
+    unanswered.removeAll(where: members.contains)
+    if unanswered.isEmpty { streak.count = 0 }
+  }
+
   /// Records an answer that losses have made useless, and returns whether to try a stream.
-  mutating func recordLoss(from peer: MemberKey, _ node: borrowing LocalNode) -> Bool {
+  mutating func recordLoss(of plan: Pulls.Plan, _ node: borrowing LocalNode) -> Bool {
     // A stream fills the link, and so causes losses itself.
     guard !node.streams.contains(where: { $0.purpose == .sync }) else {
       streak.count = 0
       return false
     }
-    let now = node.clock
+    let (now, peer) = (node.clock, plan.peer)
     if streak.count == 0 || now.since(streak.end) > Self.streakPause {
-      (streak, onlyPeer) = ((0, now, now), peer)
+      (streak, onlyPeer, unanswered) = ((0, now, now), peer, plan.members)
     }
     (streak.count, streak.end) = (streak.count + 1, now)
     if peer != onlyPeer { onlyPeer = nil }

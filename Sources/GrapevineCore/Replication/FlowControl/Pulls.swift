@@ -194,10 +194,10 @@ struct Pulls: Sendable {
     failures.record(pull.plan.peer, isSilent: pull.packetCount == 0)
     if hasProgress {
       failures.recordProgress()
-    } else if pull.packetCount < pull.end?.packetCount ?? .max,
-      failures.recordLoss(from: pull.plan.peer, node)
-    {
-      needsStream = true
+    } else if pull.packetCount < pull.end?.packetCount ?? .max {
+      if failures.recordLoss(of: pull.plan, node) { needsStream = true }
+    } else if pull.plan.isSweep {
+      failures.recordUnchanged(pull.plan.members)
     }
     var pause = TimeAmount.zero
     if let (flags, packetCount) = pull.end {
