@@ -31,6 +31,12 @@ import Testing
     #expect(report.bytes <= load.writtenBytes * 5 / 2)
   }
 
+  @Test(.slow) func `a fast writer of small values doesn't send each to every member`() throws {
+    var load = WriteLoad()
+    (load.size, load.writerCount, load.rate, load.valueSize) = (30, 1, 100, 100)
+    #expect(try load.run(seed: 1).busiestNodeBytes <= 200_000)
+  }
+
   @Test(.slow) func `changes on their way cause no fallback streams on long paths`() throws {
     var load = WriteLoad()
     (load.size, load.rate, load.seconds) = (32, 2, 20)

@@ -139,7 +139,9 @@ struct StatePush: Sendable {
       return offer(isShared: !isUrgent, trees, &node)
     }
     let (size, silence) = (packets.reduce(0) { $0 + $1.count }, node.clock.since(lastChangeAt))
-    recordChange(size: size, now: node.clock)
+    // A wide tree loads this node's link as much as a larger change on an ordinary tree.
+    let weight = trees.cost(ofSharing: size, node) / node.configuration.pushFanout
+    recordChange(size: max(size, weight), now: node.clock)
     for packet in packets {
       if isUrgent {
         trees.start(packet, count: packets.count > 1 ? 1 : trees.network.treeCount(node), &node)

@@ -51,7 +51,7 @@ extension Trees {
     Self.branches(
       of: header.arc,
       own: node.key,
-      fanout: fanout(after: header, size: size, node),
+      fanout: fanout(afterHops: header.hops, size: size, node),
       lossAt: network.massFailureStart,
       leavingOut: detached,
       through: node.contacts(afterHops: header.hops),
@@ -61,8 +61,13 @@ extension Trees {
     )
   }
 
-  private func fanout(after header: PushHeader, size: Int, _ node: borrowing LocalNode) -> Int {
-    if link != .free, 2 * Int(header.hops) < node.configuration.pushHopLimit {
+  /// Returns the bytes that this node sends if it starts a shared push of `size` bytes.
+  func cost(ofSharing size: Int, _ node: borrowing LocalNode) -> Int {
+    min(fanout(afterHops: 0, size: size, node), node.livePeerCount) * (size + Self.overhead)
+  }
+
+  private func fanout(afterHops hops: UInt8, size: Int, _ node: borrowing LocalNode) -> Int {
+    if link != .free, 2 * Int(hops) < node.configuration.pushHopLimit {
       return Self.narrowFanout
     }
     guard !node.prefersContacts else { return node.configuration.pushFanout }
