@@ -119,7 +119,7 @@ extension KeyTable {
     usedCount += 1
   }
 
-  /// Returns a key's cell and its position in `log`, or else the empty cell that the key would take.
+  /// Returns a key's cell and its position in `log`, or the empty cell that the key would take.
   @inline(__always)
   private func probe(
     for key: Span<UInt8>,
