@@ -76,10 +76,10 @@ struct Sweep: Sendable {
     if owner == nil, !isSparse, !node.prefersContacts {
       owner = keys.first { isFree($0) && failures.isResponsive($0, node.members) }
     }
-    // Once all peers are asked for each other's changes, each answer frees only the same choice
-    // again, and no owner is ever asked. So the last free peer waits until its own key is free.
-    let isCrossed = peers.count == 1 && open.contains { $0.members.contains(peers[0]) }
-    guard owner != nil || isSparse || !isCrossed else { return nil }
+    // Wait for an owner that is answering another pull. Otherwise peers end up being asked for each
+    // other's changes, and each answer frees only the same choice again.
+    let isOwnerBusy = open.contains { keys.contains($0.peer) }
+    guard owner != nil || isSparse || !isOwnerBusy else { return nil }
     let peer = owner ?? peers[node.random.index(peers.count)]
     if owner == nil { keys.removeAll { $0 == peer } }
     (cursor, movedAt) = (last.next, node.clock)
