@@ -35,6 +35,19 @@ import Testing
     #expect(Self.detections(simulation).allSatisfy { $0 == [.exit] })
   }
 
+  @Test func `only its observers check a killed process`() throws {
+    let simulation = try Self.settled(32)
+    let before = simulation.nodeIndices.map(simulation.traffic(of:))
+    simulation.crash(1, .process)
+    try simulation.run(for: .milliseconds(10))
+    #expect(Self.detections(simulation).allSatisfy { $0 == [.exit] })
+    let nodes = simulation.liveNodes
+    #expect(nodes.count { simulation.traffic(of: $0).streamsOut > before[$0].streamsOut } == 3)
+    try simulation.run(for: .milliseconds(100))
+    let packets = nodes.map { simulation.traffic(of: $0).packetsOut - before[$0].packetsOut }
+    #expect(packets.reduce(0, +) <= 6 * 32)
+  }
+
   @Test func `the last survivor detects exits without a second observer`() throws {
     let simulation = try Self.settled(3)
     simulation.crash(1, .process)

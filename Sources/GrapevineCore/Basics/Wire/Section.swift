@@ -64,6 +64,7 @@ package struct Section: Sendable {
     package static let answer: UInt8 = 10
     package static let preview: UInt8 = 11
     package static let hints: UInt8 = 12
+    package static let checked: UInt8 = 13
   }
 
   package static let completeFlag: UInt8 = 1
@@ -130,6 +131,7 @@ package struct Section: Sendable {
       case Tag.exit:
         guard case nil = exit else { throw .malformed }
         exit = try ExitMark.read(bytes, &field)
+      case Tag.checked: exit?.isChecked = true
       case Tag.turn...Tag.hints:
         guard case nil = signal else { throw .malformed }
         signal = try Signal.read(tag, bytes, &field)

@@ -1,16 +1,29 @@
 /// Confirms a crash that observers inferred from closed liveness connections, so that the member
 /// can be declared down immediately.
 ///
-/// Two observers must have seen their liveness connection close. This node then pings the member
-/// and connects to it. The process is gone if the connection is refused or another instance
-/// answers, and the ping gets no reply. In all other cases the suspicion runs its normal course.
+/// Two observers must have seen their liveness connection close. A check pings the member and
+/// connects to it. It passes if the connection is refused or another instance answers, and the ping
+/// gets no reply. The checks of two observers can stand in for this node's own.
 struct ExitChecks: Sendable {
+  /// What a check has led to.
+  enum Outcome {
+    /// This node must now push the mark that it has held back.
+    case mark(MemberKey, isChecked: Bool)
+    case exited(slot: Int)
+  }
+
   private struct Check: Sendable {
     let key: MemberKey
-    let firstObserver: MemberKey
+    let first: ExitMark
+    /// The time from which a packet shows that the member may still run.
+    var silentSince: Instant
     var isConfirmed = false
+    /// Whether the first two marks were checked ones.
+    var isCheckedByOthers: Bool = false
+    var hasPassed: Bool = false
+    /// Until when this node holds its own mark back, while it checks.
+    var markDueAt: Instant = .never
     var attemptCount = 0
-    var pingedAt = Instant.zero
     var stream: StreamID?
     /// Whether the last connection attempt showed that the member no longer listens on its port.
     var isPortGone = false
@@ -29,27 +42,44 @@ struct ExitChecks: Sendable {
   var count: Int { checks.count }
 
   @inline(__always)
-  var nextDue: Instant { checks.reduce(.never) { min($0, $1.dueAt) } }
+  var nextDue: Instant { checks.reduce(.never) { min($0, min($1.dueAt, $1.markDueAt)) } }
 
   /// Records that an observer saw its liveness connection to a suspected member close.
   ///
   /// `needsSecond` is false if there is no other observer. One report is then enough to confirm
   /// each pending check.
   mutating func record(
-    _ observer: MemberKey,
+    _ mark: ExitMark,
     about key: MemberKey,
     needsSecond: Bool,
     at now: Instant
   ) {
     if checks.count < Self.limit, !checks.contains(where: { $0.key == key }) {
-      checks.append(Check(key: key, firstObserver: observer))
+      checks.append(Check(key: key, first: mark, silentSince: now))
     }
     for index in checks.indices where !checks[index].isConfirmed {
-      guard !needsSecond || (checks[index].key == key && checks[index].firstObserver != observer)
-      else { continue }
+      let check = checks[index]
+      let isSecond = check.key == key && check.first.observer != mark.observer
+      guard isSecond || !needsSecond else { continue }
       checks[index].isConfirmed = true
-      checks[index].dueAt = now
+      checks[index].isCheckedByOthers = isSecond && check.first.isChecked && mark.isChecked
+      if check.attemptCount == 0 || check.hasPassed { checks[index].dueAt = now }
     }
+  }
+
+  /// Checks a member before this node pushes its mark; returns false if that would help nobody.
+  mutating func holdMark(about key: MemberKey, _ node: borrowing LocalNode) -> Bool {
+    guard node.configuration.observerCount > 1,
+      let index = checks.firstIndex(where: { $0.key == key && $0.attemptCount == 0 })
+    else { return false }
+    let time = Self.attemptLimit * Self.ackTimeout(roundTrip: node.roundTrip)
+    checks[index].markDueAt = node.clock.advanced(by: min(time, node.interval))
+    (checks[index].dueAt, checks[index].isCheckedByOthers) = (node.clock, false)
+    return true
+  }
+
+  private static func ackTimeout(roundTrip: TimeAmount) -> TimeAmount {
+    max(2 * roundTrip, minimumAckTimeout)
   }
 
   /// Ends the check of a member that is no longer suspected in the same incarnation.
@@ -75,9 +105,9 @@ struct ExitChecks: Sendable {
     switch outcome {
     case .success(check.key): break
     case .success, .failure(.refused):
-      let roundTrip = max(node.clock.since(check.pingedAt), node.roundTrip)
+      let roundTrip = max(node.clock.since(check.silentSince), node.roundTrip)
       checks[index].isPortGone = true
-      checks[index].dueAt = check.pingedAt.advanced(by: max(2 * roundTrip, Self.minimumAckTimeout))
+      checks[index].dueAt = check.silentSince.advanced(by: Self.ackTimeout(roundTrip: roundTrip))
     case .failure(.interrupted):
       // A dying process may close its listener last, which resets the connections in its backlog.
       let delay = TimeAmount.microseconds(500) * (1 << (2 * check.attemptCount - 2))
@@ -86,22 +116,33 @@ struct ExitChecks: Sendable {
     }
   }
 
-  /// Runs the attempts that are due, and returns the slot of the next member whose process has
-  /// exited.
-  mutating func nextExited(_ node: inout LocalNode) -> Int? {
+  /// Runs the attempts that are due, and returns the next outcome.
+  mutating func next(trustingOthers: Bool, _ node: inout LocalNode) -> Outcome? {
     while let index = checks.firstIndex(where: { $0.dueAt <= node.clock }) {
       let check = checks[index]
       checks[index].dueAt = .never
       guard node.phase == .active, let slot = node.members.slot(of: check.key) else { continue }
       // A packet received since the ping may have been sent before the exit, so try again.
-      if check.isPortGone, node.members.heardAt(slot) < check.pingedAt { return slot }
+      checks[index].hasPassed =
+        (check.isPortGone || trustingOthers && check.isCheckedByOthers && check.attemptCount == 0)
+        && node.members.heardAt(slot) < check.silentSince
+      if checks[index].hasPassed {
+        guard check.markDueAt == .never else {
+          (checks[index].markDueAt, checks[index].dueAt) = (.never, node.clock)
+          return .mark(check.key, isChecked: true)
+        }
+        if check.isConfirmed { return .exited(slot: slot) }
+        continue
+      }
       guard check.attemptCount < Self.attemptLimit, node.pingWithStatus(slot) else { continue }
       let deadline = node.clock.advanced(by: node.responseTimeout)
       checks[index].stream = node.open(.ping, to: slot, for: .exitCheck, deadline: deadline)
       checks[index].attemptCount += 1
-      checks[index].pingedAt = node.clock
+      checks[index].silentSince = node.clock
       checks[index].isPortGone = false
     }
-    return nil
+    guard let index = checks.firstIndex(where: { $0.markDueAt <= node.clock }) else { return nil }
+    checks[index].markDueAt = .never
+    return .mark(checks[index].key, isChecked: false)
   }
 }

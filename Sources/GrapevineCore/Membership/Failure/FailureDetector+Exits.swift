@@ -21,6 +21,6 @@ extension FailureDetector {
     else { return }
     let unsuspectedCount = node.members.liveCount - suspicions.count
     let needsSecond = node.configuration.observerCount > 1 && unsuspectedCount > 1
-    exits.record(mark.observer, about: key, needsSecond: needsSecond, at: node.clock)
+    exits.record(mark, about: key, needsSecond: needsSecond, at: node.clock)
   }
 }

@@ -4,6 +4,9 @@ struct PushSections: Sendable {
   /// Whether the push has only status changes, which are rate limited; see ``PushHeader``.
   private(set) var isRateLimited = true
   private(set) var includesSelf = false
+  /// Whether the push has only one member's status, and a checked exit mark for it.
+  private(set) var isOneCheckedMark: Bool = false
+  private var memberCount: Int = 0
   private let limit: Int
   private let own: MemberKey
 
@@ -19,12 +22,14 @@ struct PushSections: Sendable {
   }
 
   /// Adds an exit mark for a member, if the mark fits and this node still suspects the member.
-  mutating func addExitMark(for record: MemberRecord) {
+  mutating func addExitMark(for record: MemberRecord, isChecked: Bool) {
     guard bytes.count + ExitMark.sectionSize <= limit, record.status.suspectedBy.contains(own)
     else { return }
     let mark = Section.begin(record.key, in: &bytes)
-    ExitMark(incarnation: record.status.incarnation, observer: own).write(to: &bytes)
+    ExitMark(incarnation: record.status.incarnation, observer: own, isChecked: isChecked)
+      .write(to: &bytes)
     Section.end(mark, in: &bytes)
+    isOneCheckedMark = isChecked && memberCount == 1
   }
 
   /// Adds a member's pending section if all of it fits, and otherwise adds nothing.
@@ -50,6 +55,7 @@ struct PushSections: Sendable {
     guard outcome != .complete else {
       isRateLimited = isRateLimited && !isExemptFromLimit
       includesSelf = includesSelf || record.key == own
+      (memberCount, isOneCheckedMark) = (memberCount + 1, false)
       return .complete
     }
     bytes.removeLast(bytes.count - start)

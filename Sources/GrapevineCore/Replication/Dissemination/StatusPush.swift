@@ -53,10 +53,16 @@ extension StatusPush {
   }
 
   /// Pushes a member's status with this node's ``ExitMark``.
-  mutating func add(exit key: MemberKey, _ outlook: NetworkHealth, _ node: inout LocalNode)
+  mutating func add(
+    exit key: MemberKey,
+    isChecked: Bool,
+    _ outlook: NetworkHealth,
+    _ node: inout LocalNode
+  )
     -> PushOutcome
   {
-    if !pending.exits.contains(key) { pending.exits.append(key) }
+    pending.exits.removeAll { $0.key == key }
+    pending.exits.append((key, isChecked))
     return add(status: key, outlook, &node)
   }
 
@@ -141,7 +147,9 @@ extension StatusPush {
         section.replica = node.members.state(slot).progress
         _ = sections.add(section, node.members[slot], now: node.clock)
       }
-      if updates.exits.contains(key) { sections.addExitMark(for: node.members[slot]) }
+      if let exit = updates.exits.first(where: { $0.key == key }) {
+        sections.addExitMark(for: node.members[slot], isChecked: exit.isChecked)
+      }
       isComplete = isComplete && outcome == .complete
     }
     return (sections.isEmpty || startPush(sections, outlook, &node)) && isComplete
@@ -155,7 +163,9 @@ extension StatusPush {
   ) -> Bool {
     let configuration = node.configuration
     guard count < configuration.pushLimit else { return false }
-    let treeCount = isFlooded(outlook, node) ? 1 : outlook.treeCount(node)
+    // Any two of the three observers' marks are enough, so the third takes the place of a tree.
+    let spared = sections.isOneCheckedMark && configuration.observerCount > 2 ? 1 : 0
+    let treeCount = isFlooded(outlook, node) ? 1 : max(1, outlook.treeCount(node) - spared)
     if sections.isRateLimited {
       // This node's refutation ignores the budget, because no other node can send it.
       let cost = min(treeCount * configuration.pushFanout, membershipBudget.capacity)
@@ -180,8 +190,7 @@ extension StatusPush {
     guard Trees.forwards(header, node), start.end <= node.configuration.maximumPacketSize else {
       return
     }
-    // No second tree of contacts makes up for a member that this very push reports as failed.
-    let failed = node.prefersContacts ? Self.failedMembers(bytes, start, node) : []
+    let failed = Self.failedMembers(bytes, start, node)
     var branches = trees.branches(of: header.arc, hops: header.hops, avoiding: failed, &node)
     branches.removeAll { _ in node.injectedFaults.fires(at: .prunedPush) }
     guard !branches.isEmpty else { return }

@@ -97,9 +97,11 @@ extension Locks {
     askAgain([member], &node)
   }
 
+  var isInUse: Bool { hasRings || !claims.isEmpty || !sessions.isEmpty }
+
   /// Handles a member that is no longer live; unless it `hasEnded`, it may only be cut off.
   mutating func handleDeparture(of member: MemberKey, hasEnded: Bool, _ node: inout LocalNode) {
-    guard hasRings || !sessions.isEmpty else { return }
+    guard isInUse else { return }
     nextDue = min(nextDue, node.clock)
     guard !hasEnded, !Mutation.majorityTrustsDown.isEnabled else {
       minority.recordEnd(of: member)
