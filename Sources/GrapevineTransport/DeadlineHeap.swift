@@ -14,6 +14,11 @@ extension DeadlineHeap {
   /// The earliest deadline, `never` if there is none.
   package var earliest: Instant { nodes.first?.deadline ?? .never }
 
+  /// Returns whether this is the earliest deadline already; that takes no hashing.
+  func begins(with deadline: Instant, for client: ClientID) -> Bool {
+    nodes.first?.client == client && earliest == deadline
+  }
+
   /// Sets or replaces a client's deadline; `never` removes it.
   ///
   /// - Complexity: O(log n).

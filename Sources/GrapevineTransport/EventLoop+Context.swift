@@ -47,7 +47,7 @@ extension EventLoop {
 extension EventLoop.Context {
   /// Sets or replaces the client's deadline; `never` clears it.
   package func setDeadline(_ deadline: Instant, for client: ClientID) {
-    guard clients[client] != nil else { return }
+    guard !deadlines.begins(with: deadline, for: client), clients[client] != nil else { return }
     deadlines.set(deadline, for: client)
   }
 

@@ -108,7 +108,8 @@ extension EngineDriver {
     var turn = LoopTurn(self, context, consume table)
     body(&turn)
     turn.finishTurn()
-    table = turn.table
-    return turn.delegate
+    let delegate = turn.delegate
+    table = (consume turn).table
+    return delegate
   }
 }
