@@ -42,6 +42,7 @@ final class PeerTrial {
     let idle = cost { sleep(until: MachineClock.now + options.duration, "idle") }
     let memory = processes.reduce(0) { $0 + ProcessMemory.proportional(of: $1.pid) }
     let quiet = write(isBusy: false)
+    warmUp()
     let busy = write(isBusy: true)
     let kill = system.reportsExits ? end(with: SIGKILL, "killed processes") : nil
     let silence = system.hasMembership ? end(with: SIGSTOP, "dead hosts") : nil
@@ -95,6 +96,15 @@ extension PeerTrial {
     let begin = Mesh.now
     fresh.program.write("fetch \(owner.address) \(Self.keyCount)")
     return Double(try pair.wait(for: event, in: fresh.program, after: begin).time - begin) / 1_000
+  }
+
+  /// Lets each member write once a second, so that the next step finds a steady state.
+  private func warmUp() {
+    let (start, count) = (MachineClock.now, options.nodes)
+    for turn in 0..<Int(options.duration.seconds) * count {
+      mesh.members[turn % count].program.write("set \(marks[turn % count])")
+      sleep(until: start + Duration.seconds(turn + 1) / count, "warming up")
+    }
   }
 
   /// Gives each member one turn a second, and times a write in about two turns a second.
