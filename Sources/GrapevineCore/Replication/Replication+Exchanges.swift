@@ -49,6 +49,7 @@ extension Replication {
       let hint = Hint(key: entry.key, version: entry.progress.version + 1)
       flow.addGap(hint, from: peer, .answer, now: node.clock)
     }
+    if result.isPull { writes.cleanRun.end() }
     // A writer doesn't see its own link drop a push, but the pulls that follow.
     if result.isPull, !links.isPeerFull, result.confirmedVersion != nil {
       flow.link.evidence.recordLoss()
@@ -78,7 +79,8 @@ extension Replication {
     delta.hasProgress = delta.hasProgress || outcome.hasProgress
     delta.hasEntries = delta.hasEntries || section.state?.entries.isEmpty == false
     if outcome.hasProgress, section.claim == nil {
-      hints.add(section.key, isRepair: true, flow.state(at: node.clock), &node)
+      writes.cleanRun.record(section, isDirect: false, isNew: true)
+      hints.add(section.key, .repair, flow.state(at: node.clock), &node)
     }
     // On loaded links, the rest of a member's backlog is probably on its way in pushes.
     let links = flow.links(to: section.key, at: node.clock)

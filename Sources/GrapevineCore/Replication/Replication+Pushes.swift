@@ -89,12 +89,18 @@ extension Replication {
     from peer: MemberKey,
     _ node: inout LocalNode
   ) {
+    writes.cleanRun.record(section, isDirect: peer == section.key, isNew: outcome.hasProgress)
     if outcome.hasProgress, section.claim == nil {
       // A piece has made progress only if it has completed its section.
       var size = section.state?.entries.count ?? 0
       if case .piece(let piece) = section.signal { size = piece.totalSize }
       writes.recordChange(size: size, now: node.clock)
-      hints.add(section.key, isRepair: false, flow.state(at: node.clock), &node)
+      hints.add(
+        section.key,
+        writes.cleanRun.isLong(node) ? .cleanPush : .push,
+        flow.state(at: node.clock),
+        &node
+      )
     }
     // A detached node pulls all members in turn anyway.
     if case .hints = section.signal, flow.isDetached { return }

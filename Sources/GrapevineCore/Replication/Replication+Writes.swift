@@ -8,7 +8,12 @@ extension Replication {
     _ node: inout LocalNode
   ) {
     flow.detachment.recordChange(now: node.clock)
-    hints.add(node.key, isRepair: false, flow.state(at: node.clock), &node)
+    hints.add(
+      node.key,
+      writes.cleanRun.isLong(node) ? .cleanPush : .push,
+      flow.state(at: node.clock),
+      &node
+    )
     // The first pings must leave before the change fills the queue. This also counts a change that
     // is only offered.
     flow.recordTraffic(size: Self.sizeOfChanges(since: base, node), &node)

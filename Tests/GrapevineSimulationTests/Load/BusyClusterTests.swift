@@ -37,6 +37,19 @@ import Testing
     #expect(try load.run(seed: 1).busiestNodeBytes <= 200_000)
   }
 
+  @Test func `steady writes take one copy after a clean run, and two again after losses`() throws {
+    var load = WriteLoad()
+    (load.size, load.rate, load.seconds) = (8, 4, 10)
+    var totals: [Int] = [0]
+    let report = try load.run(seed: 1) { simulation in
+      totals.append(simulation.sum(\.pushPacketsOut))
+      if totals.count == 8 { simulation.conditions.loss = .percent(2) }
+    }
+    let copies = zip(totals.dropFirst(), totals).map { ($0 - $1) / (8 * 4 * 7) }
+    #expect(copies[3] >= 2 && copies[6] == 1 && copies[9] >= 2, "\(copies)")
+    #expect(report.staleness.percentile(99) <= 66)
+  }
+
   @Test(.slow) func `changes on their way cause no fallback streams on long paths`() throws {
     var load = WriteLoad()
     (load.size, load.rate, load.seconds) = (32, 2, 20)

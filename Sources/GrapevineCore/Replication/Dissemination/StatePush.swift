@@ -7,6 +7,7 @@ struct StatePush: Sendable {
   var collector: Collector = Collector()
   var offers: HeldOffers = HeldOffers()
   var upload: Upload = Upload()
+  var cleanRun: CleanRun = CleanRun()
   /// The version of this node's state before its first unpushed change.
   private var base: Version?
   /// The version before the first change that may still wait at its collectors.
@@ -145,6 +146,9 @@ struct StatePush: Sendable {
     for packet in packets {
       if isUrgent {
         trees.start(packet, count: packets.count > 1 ? 1 : trees.network.treeCount(node), &node)
+      } else if isQuiet, cleanRun.isLong(node), trees.isFlat(size: size, node) {
+        trees.share(packet, turn: collector.turn, in: trees.ownLane(node), &node)
+        submittedBase = nil
       } else if collector.submit(packet, isDirect: isAwaited || isQuiet, trees, &node) {
         submittedBase = submittedBase ?? base
       } else {

@@ -35,6 +35,9 @@ extension Trees {
     _ node: inout LocalNode
   ) {
     guard Self.forwards(header, node) else { return }
+    // Most receivers are alone on their arcs.
+    let ownCount = header.arc.contains(node.key) && node.phase == .active ? 1 : 0
+    guard LiveSlots(on: header.arc, in: node.members).count > ownCount else { return }
     var branches = sharedBranches(after: header, size: changes.count, in: nil, &node)
     branches.removeAll { _ in node.injectedFaults.fires(at: .prunedPush) }
     guard !branches.isEmpty else { return }
@@ -59,6 +62,11 @@ extension Trees {
       in: node.members,
       random: &node.random
     )
+  }
+
+  /// Returns whether a shared push of `size` bytes goes straight to every member.
+  func isFlat(size: Int, _ node: borrowing LocalNode) -> Bool {
+    !node.prefersContacts && fanout(afterHops: 0, size: size, node) >= node.livePeerCount
   }
 
   /// Returns the bytes that this node sends if it starts a shared push of `size` bytes.
