@@ -64,7 +64,7 @@ notice() {
     trials_notice "$mutation" "${promises[$mutation]}" simulate-messages --runs 30
   elif [[ $mutation == load-never-shares ]]; then
     # Few seeds have enough writes to exceed the budget without sharing.
-    seeds_notice "$mutation" 390
+    seeds_notice "$mutation" 540
   else
     seeds_notice "$mutation" 0
   fi
