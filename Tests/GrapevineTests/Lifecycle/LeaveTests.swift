@@ -59,7 +59,8 @@ import Testing
   }
 
   @Test func `Leaving throws if no member acknowledges`() async throws {
-    let nodes = try await makeCluster("a", "b")
+    // Otherwise b may know within milliseconds that a has ended, and then needs no answer from it.
+    let nodes = try await makeCluster("a", "b") { $0.gossip.fastDetection = false }
     nodes[0].close()
     let error = await #expect(throws: NodeError.self) { try await nodes[1].leave() }
     #expect(error?.code == .leaveFailed)
