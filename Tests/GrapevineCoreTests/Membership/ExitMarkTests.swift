@@ -31,6 +31,17 @@ struct ExitMarkTests {
     #expect(stage.isDown(0) == true && !stage.opened.contains { $0.member == 0 })
   }
 
+  @Test(arguments: [true, false])
+  func `one mark and a report make a node check for itself`(hasEnded: Bool) {
+    var stage = Self.stage()
+    if hasEnded { stage.mute(0) }
+    stage.run(for: .milliseconds(10))
+    stage.pushExit(of: 0, by: 1, isChecked: true)
+    stage.push(2, about: 0, MemberStatus(state: .down))
+    stage.run(for: .milliseconds(10))
+    #expect(stage.isDown(0) == hasEnded)
+  }
+
   enum Doubt: CaseIterable {
     case oneObserver, oneUnchecked, heardSince, usesLocks
   }

@@ -28,6 +28,11 @@ struct ExitChecks: Sendable {
     /// Whether the last connection attempt showed that the member no longer listens on its port.
     var isPortGone = false
     var dueAt = Instant.never
+
+    mutating func confirm(at now: Instant) {
+      if !isConfirmed, attemptCount == 0 || hasPassed { dueAt = now }
+      isConfirmed = true
+    }
   }
 
   private var checks: [Check] = []
@@ -61,10 +66,14 @@ struct ExitChecks: Sendable {
       let check = checks[index]
       let isSecond = check.key == key && check.first.observer != mark.observer
       guard isSecond || !needsSecond else { continue }
-      checks[index].isConfirmed = true
+      checks[index].confirm(at: now)
       checks[index].isCheckedByOthers = isSecond && check.first.isChecked && mark.isChecked
-      if check.attemptCount == 0 || check.hasPassed { checks[index].dueAt = now }
     }
+  }
+
+  /// Takes a report that a member is down in place of its second mark, which may have been lost.
+  mutating func recordReport(about key: MemberKey, at now: Instant) {
+    if let index = checks.firstIndex(where: { $0.key == key }) { checks[index].confirm(at: now) }
   }
 
   /// Checks a member before this node pushes its mark; returns false if that would help nobody.

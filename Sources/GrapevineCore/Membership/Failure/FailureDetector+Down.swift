@@ -140,7 +140,9 @@ extension FailureDetector {
   ) -> Bool? {
     let isUnverified =
       needsChallenge(claim, slot, &node) || (isPushed && injectsChallenge(claim, slot, &node))
-    return isUnverified ? challenges.begin(claim, slot, grace: Self.grace(node), &node) : nil
+    guard isUnverified else { return nil }
+    exits.recordReport(about: node.members.key(inSlot: slot), at: node.clock)
+    return challenges.begin(claim, slot, grace: Self.grace(node), &node)
   }
 
   /// Returns whether a report declares a live member down without local evidence to support it.
