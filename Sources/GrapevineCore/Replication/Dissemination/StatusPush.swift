@@ -190,11 +190,12 @@ extension StatusPush {
     guard Trees.forwards(header, node), start.end <= node.configuration.maximumPacketSize else {
       return
     }
-    let failed = Self.failedMembers(bytes, start, node)
+    let isRateLimited = PushHeader.isRateLimited(bytes, start)
+    // There may be no second tree to make up for a member that this very push reports as failed.
+    let failed = isRateLimited || node.prefersContacts ? Self.failedMembers(bytes, start, node) : []
     var branches = trees.branches(of: header.arc, hops: header.hops, avoiding: failed, &node)
     branches.removeAll { _ in node.injectedFaults.fires(at: .prunedPush) }
     guard !branches.isEmpty else { return }
-    let isRateLimited = PushHeader.isRateLimited(bytes, start)
     let sections = copy(bytes, start.offset..<start.end)
     for branch in branches {
       guard !isRateLimited || membershipBudget.consume(1, now: node.clock) else { return }
