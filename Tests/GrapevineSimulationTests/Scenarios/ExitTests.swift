@@ -48,6 +48,20 @@ import Testing
     #expect(packets.reduce(0, +) <= 6 * 32)
   }
 
+  @Test func `the others check a killed process if its observers get no answer`() throws {
+    let (rehearsal, simulation) = try (Self.settled(8), Self.settled(8))
+    for each in [rehearsal, simulation] { each.crash(1, .process) }
+    try rehearsal.run(for: .milliseconds(10))
+    let observers = rehearsal.liveNodes.filter {
+      rehearsal.traffic(of: $0).streamsOut > simulation.traffic(of: $0).streamsOut
+    }
+    for node in observers {
+      simulation.setLink(between: node, and: 1, LinkRule(latency: .fixed(.seconds(1))))
+    }
+    try simulation.run(for: .milliseconds(50))
+    #expect(observers.count == 3 && Self.detections(simulation).count { $0 == [.exit] } == 4)
+  }
+
   @Test func `the last survivor detects exits without a second observer`() throws {
     let simulation = try Self.settled(3)
     simulation.crash(1, .process)
