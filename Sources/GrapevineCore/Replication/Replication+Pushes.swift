@@ -112,7 +112,12 @@ extension Replication {
       return
     }
     let hint = Hint(key: section.key, version: version)
-    flow.addGap(hint, from: peer, section.isOffer ? .offer : .push, now: node.clock)
+    // Each piece takes its own path, of up to three hops.
+    var lead: Int = 0
+    if case .piece = section.signal, outcome.missingBase == nil {
+      lead = peer == section.key ? 2 : 1
+    }
+    flow.addGap(hint, from: peer, section.isOffer ? .offer : .push, lead: lead, now: node.clock)
   }
 
   /// Counts the bytes of a received push and of its forwarded copies toward the link's load.

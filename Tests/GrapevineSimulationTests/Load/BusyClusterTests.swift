@@ -50,6 +50,15 @@ import Testing
     #expect(report.staleness.percentile(99) <= 66)
   }
 
+  @Test func `pieces on their way aren't pulled`() throws {
+    var load = WriteLoad()
+    (load.size, load.writerCount, load.rate, load.valueSize, load.seconds) = (10, 1, 8, 6_000, 2)
+    load.conditions.latency = .fixed(.milliseconds(20))
+    var counts: [Int] = []
+    _ = try load.run(seed: 1) { counts.append($0.sum(\.pullsOut)) }
+    #expect(counts.count == 2 && counts.first == counts.last)
+  }
+
   @Test(.slow) func `changes on their way cause no fallback streams on long paths`() throws {
     var load = WriteLoad()
     (load.size, load.rate, load.seconds) = (32, 2, 20)

@@ -22,10 +22,19 @@ struct FlowControl: Sendable {
   }
 
   /// Records that `source` holds a version that this node lacks, and schedules its pull.
-  mutating func addGap(_ hint: Hint, from source: MemberKey, _ cause: Gaps.Cause, now: Instant) {
+  ///
+  /// `lead` is the number of hops by which the sign of the gap may be ahead of the change.
+  mutating func addGap(
+    _ hint: Hint,
+    from source: MemberKey,
+    _ cause: Gaps.Cause,
+    lead: Int = 0,
+    now: Instant
+  ) {
     // A push may still be on its way, and for much longer in the queues of a narrow tree.
     let roundTrip = link.evidence.roundTrip ?? .zero
-    let wait = links(to: hint.key, at: now).areFree ? roundTrip.quarter : 4 * roundTrip
+    let lag = max(roundTrip.quarter, lead * roundTrip.half)
+    let wait = links(to: hint.key, at: now).areFree ? lag : 4 * roundTrip
     let due = cause == .push && !isDetached ? now.advanced(by: wait + Collector.delay.quarter) : now
     pulls.addGap(hint, from: source, cause, at: due)
   }
