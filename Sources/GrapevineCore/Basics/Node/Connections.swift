@@ -6,8 +6,8 @@
 struct Connections: Sendable {
   /// The members that observe this node, and so get its heartbeats anyway.
   var observers: [MemberKey] = []
-  /// Whether a peer has kept lacking an update, and so can't pass it on to its own contacts.
-  var hasStalledPeer: Bool = false
+  /// A member that gets a heartbeat in the next round, because contacts may not bring it updates.
+  var extraPeer: MemberKey?
   /// How long packets have recently waited inside this process, for a dial or for a thread.
   private(set) var delay: TimeAmount = .zero
 

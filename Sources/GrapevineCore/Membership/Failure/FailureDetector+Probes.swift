@@ -89,6 +89,8 @@ extension FailureDetector {
     }
     guard !Mutation.suspectWithoutProbe.isEnabled else { return suspect(index, slot, &node) }
     guard let probe = observations[index].probe else {
+      // The member may list other members, and contacts alone may never compare the two lists.
+      if node.prefersContacts { node.connections.extraPeer = observations[index].key }
       // While dials are slow, the connections of an indirect probe would slow them further.
       let probeAt = observations[index].probeAt.advanced(by: node.delayAllowance)
       if node.clock < probeAt {

@@ -235,7 +235,8 @@ extension Exchange {
       return lack = (item.key, item.replica.version, node.clock)
     }
     if node.clock.since(lack.since) >= Connections.stallLimit * node.interval {
-      node.connections.hasStalledPeer = true
+      // The peer can't pass the update on to its own contacts.
+      node.connections.extraPeer = node.anyLiveMember().map(node.members.key(inSlot:))
     }
   }
 }

@@ -80,10 +80,8 @@ extension Heartbeats {
     let targets = isRoundRobin ? observers[turn...].prefix(1) : observers[...]
     Self.send(to: targets, isScheduled: true, &node)
     if isRoundRobin, widensFanout { Self.sendToRandomMembers(insteadOf: observers, &node) }
-    if exchange(&node.connections.hasStalledPeer, with: false) {
-      if let slot = node.anyLiveMember() {
-        Self.send(to: node.members.endpoint(inSlot: slot), &node)
-      }
+    if let peer = node.connections.extraPeer.take() {
+      Self.send(to: [peer], isScheduled: false, &node)
     } else if roundCount % (isRoundRobin && !widensFanout ? 16 : 4) == 0 {
       Self.sendToRandomMember(&node)
     }
