@@ -104,6 +104,7 @@ extension Engine {
     }
     switch owner {
     case .probe: detector.handleAck(ack, from: peer, &node)
+    case .challenge where !isDirect: detector.challenges.handleRelayedAck(ack, &node)
     case .timedPing where isDirect: detector.timedPing.receive(ack, &node)
     case .reach: queries.reachability.handleAck(ack, from: peer, &node)
     case .takeover: completeTakeover(names.handleAck(ack, &node))

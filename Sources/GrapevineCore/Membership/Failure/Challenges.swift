@@ -1,6 +1,6 @@
 /// Verifies other nodes' reports that a member is down.
 ///
-/// This node pings the member before it adopts such a report.
+/// This node pings the member, directly and through relays, before it adopts such a report.
 struct Challenges: Sendable {
   struct Challenge: Sendable {
     let key: MemberKey
@@ -57,6 +57,13 @@ struct Challenges: Sendable {
     pending.contains { $0.key == key && $0.sequence == sequence }
   }
 
+  /// Drops a report, because its member has answered a relay.
+  mutating func handleRelayedAck(_ ack: Ping, _ node: inout LocalNode) {
+    guard expects(ack.sequence, from: ack.target) else { return }
+    pending.removeAll { $0.key == ack.target }
+    node.acks.remove(ack.sequence)
+  }
+
   /// Ends a member's challenge if its new incarnation refutes the report.
   mutating func handleNewIncarnation(
     _ incarnation: UInt64,
@@ -87,13 +94,22 @@ struct Challenges: Sendable {
   ///
   /// If a packet arrived from the member in the meantime, it is alive and merely missed the pings.
   /// The report is then dropped until anti-entropy delivers it again.
-  mutating func nextUnrefuted(_ node: inout LocalNode) -> (claim: Section.StatusClaim, slot: Int)? {
+  ///
+  /// A retry also takes a relay, as far as `probeCount` probes leave room in `verificationLimit`.
+  mutating func nextUnrefuted(probeCount: Int, _ node: inout LocalNode)
+    -> (claim: Section.StatusClaim, slot: Int)?
+  {
     while let index = pending.firstIndex(where: { $0.dueAt <= node.clock }) {
       let challenge = pending[index]
       let slot = node.members.slot(of: challenge.key)
       guard node.clock >= challenge.endsAt else {
         pending[index].dueAt = Self.nextRetry(before: challenge.endsAt, node)
         if let slot { node.ping(slot, challenge.sequence, claim: challenge.claim) }
+        guard node.configuration.relayCount > 0,
+          probeCount + index < node.configuration.verificationLimit,
+          let relay = node.randomLiveMembers(2).first(where: { $0 != slot })
+        else { continue }
+        node.requestPing(of: challenge.key, via: relay, challenge.sequence)
         continue
       }
       node.acks.remove(pending.remove(at: index).sequence)

@@ -145,6 +145,8 @@ extension FailureDetector {
       pass.hasEvaluatedSuspicions = true
       pingSuspects(&node)
     }
-    return challenges.nextUnrefuted(&node).map { .unrefutedReport($0.claim, $0.slot) }
+    guard !challenges.pending.isEmpty else { return nil }
+    return challenges.nextUnrefuted(probeCount: observations.count { $0.probe != nil }, &node)
+      .map { .unrefutedReport($0.claim, $0.slot) }
   }
 }

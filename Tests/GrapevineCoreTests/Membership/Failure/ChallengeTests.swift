@@ -1,0 +1,15 @@
+import GrapevineCore
+import Testing
+
+/// Tests how a node verifies a report that a member is down.
+struct ChallengeTests {
+  @Test(arguments: [true, false])
+  func `a node adopts a report only if no relay reaches the member either`(isReached: Bool) {
+    var stage = Stage(4, warmUp: .seconds(1))
+    stage.mute(0)
+    if isReached { stage.relays = [0: [1, 2, 3]] }
+    stage.push(1, about: 0, MemberStatus(state: .down))
+    stage.run(for: .milliseconds(1_200))
+    #expect(stage.isDown(0) == !isReached)
+  }
+}
