@@ -106,7 +106,7 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// The number of different trees along which each push is sent, 1 to 4.
   ///
   /// With two trees, a lost packet rarely makes a member miss the push. A node that sees packet
-  /// loss may add more. A change takes one tree if it exceeds 18 kB, or if the link has a queue.
+  /// loss may add more. A value takes one tree if it exceeds 18 kB, or if the link has a queue.
   /// Without UDP, every push to nine or more members takes one tree.
   public var pushRedundancy = 2
 

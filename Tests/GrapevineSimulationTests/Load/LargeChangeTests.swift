@@ -14,21 +14,22 @@ import Testing
   }
 
   @Test(arguments: [
-    (1, 1_500, 2), (1, 16_384, 2), (150, 100, 2), (1, 30_000, 6), (250, 100, 20),
-    (1, 100_000, 20), (1_000, 100, 20),
+    (1, 1_500, 2, 2), (1, 16_384, 2, 2), (150, 100, 2, 2), (250, 100, 14, 2),
+    // A change that is offered is fetched once.
+    (1, 30_000, 6, 1), (350, 100, 20, 1), (1, 100_000, 20, 1), (1_000, 100, 20, 1),
   ])
   func `a large change takes the tree, and reaches each member once in each lane`(
     count: Int,
     size: Int,
-    milliseconds: Int
+    milliseconds: Int,
+    copyCount: Int
   ) throws {
     let simulation = try Simulation.formed(size: 12)
     let before = simulation.nodeIndices.map { Self.bytesIn(simulation, $0) }
     try simulation.update(0, Self.changes(count: count, size: size))
     try simulation.requireConvergence(within: .milliseconds(milliseconds))
     try simulation.run(for: .seconds(1))
-    // A change that is offered is fetched once.
-    let bytes = count * (size + 25) * (milliseconds == 2 ? 2 : 1)
+    let bytes = count * (size + 25) * copyCount
     for node in simulation.nodeIndices {
       #expect(Self.bytesIn(simulation, node) - before[node] <= bytes * 9 / 8 + 2_000)
     }

@@ -32,6 +32,15 @@ import Testing
     }
   }
 
+  @Test func `large writes that bunch are pushed, and need no further round trip`() throws {
+    let simulation = try Simulation.formed(size: 4)
+    simulation.conditions.latency = .fixed(.milliseconds(80))
+    let value = String(repeating: "x", count: 6_000)
+    let versions = try (0..<5).map { try simulation.set(0, "\($0)", value) }
+    try simulation.run(for: .milliseconds(210))
+    for node in 1..<4 { #expect(simulation.engine(at: node).version(of: "0") == versions.last) }
+  }
+
   /// The pulls of a detached node carry less than this load on such a long path.
   @Test(arguments: [true, false])
   func `a member catches up after a pause, and after its link was full`(isPause: Bool) throws {

@@ -26,7 +26,7 @@ struct StatePush: Sendable {
   /// When this node last pushed or received a change.
   private var lastChangeAt: Instant = .zero
 
-  /// The size of a change above which it is offered instead of pushed, in bytes.
+  /// The bytes of changes that this node pushes at a time.
   static var sizeLimit: Int { 18_000 }
   /// The changes in an interval above which a cluster is busy, as a multiple of `pushLimit`.
   private static var busyFactor: Int { 3 }
@@ -136,8 +136,13 @@ struct StatePush: Sendable {
       upload.add(since: base)
       return continueUpload(trees, &node)
     }
-    guard let packets = Self.pack(since: base, node) else {
-      return offer(isShared: !isUrgent, trees, &node)
+    let (packets, rest) = Self.pack(since: base, node)
+    if let rest {
+      // Writes bunch by chance. An offer would hold up all later ones for several round trips.
+      guard !isUrgent, Self.pack(since: rest, node).rest == nil else {
+        return offer(isShared: !isUrgent, trees, &node)
+      }
+      (self.base, flushAt) = (rest, node.clock + node.configuration.pushPause)
     }
     let (size, silence) = (packets.reduce(0) { $0 + $1.count }, node.clock.since(lastChangeAt))
     // A wide tree loads this node's link as much as a larger change on an ordinary tree.
@@ -175,13 +180,15 @@ struct StatePush: Sendable {
     }
   }
 
-  /// Returns the bodies of the packets with this node's changes, or nil if they are too large.
-  private static func pack(since base: Version, _ node: borrowing LocalNode) -> [[UInt8]]? {
+  /// Returns the bodies of the packets with this node's changes, and the base of what doesn't fit.
+  private static func pack(since base: Version, _ node: borrowing LocalNode)
+    -> (packets: [[UInt8]], rest: Version?)
+  {
     let size = Collector.capacity(node)
     let limit = sizeLimit / size + 1
     var packer = SectionPacker(size: size, packetLimit: limit, pieceLimit: limit)
-    let (outcome, _) = packer.addChanges(of: node.members[node.slot], since: base, now: node.clock)
-    return outcome == .complete ? packer.packets : nil
+    let added = packer.addChanges(of: node.members[node.slot], since: base, now: node.clock)
+    return (packer.packets, added.outcome == .complete ? nil : added.version)
   }
 
   private mutating func offer(isShared: Bool, _ trees: Trees, _ node: inout LocalNode) {
