@@ -19,11 +19,20 @@ seeds_notice() {
   echo "$1: $(grep -aA 1 -m 1 '^failed: seed' "$log" | cut -c 1-120 | paste -sd ' ')"
 }
 
-# Some run of the scenario in the remaining arguments must break the promise $2 with the mutation $1.
+# With the mutation $1, one of the $3 seeds from $2 on must break its promise, in the scenario of
+# the remaining arguments.
 trials_notice() {
-  exits_with 1 bounded "$program" "${@:3}" --fault "$1"
-  echo "$1: $(grep -am 1 "$2: node" "$results/refused" | cut -c 1-120)"
-  grep -aq "$2: node" "$results/refused" || fail "the check of $2 did not catch $1"
+  local seed status log=$results/mutation pattern="${promises[$1]}: node"
+  for ((seed = $2; seed < $2 + $3; seed++)); do
+    status=0
+    bounded "$program" "${@:4}" --seed $seed --runs 1 --fault "$1" >"$log" 2>&1 || status=$?
+    ((status <= 1)) || fail "$1 ended with status $status"
+    if ((status == 1)) && grep -aq "$pattern" "$log"; then
+      echo "$1: seed $seed: $(grep -am 1 "$pattern" "$log" | cut -c 1-120)"
+      return
+    fi
+  done
+  fail "the check of ${promises[$1]} did not catch $1 in $3 seeds"
 }
 
 needs readelf binutils
@@ -51,17 +60,19 @@ notice() {
   local mutation=$1 results=$results/$1
   mkdir -p "$results"
   if [[ $mutation == lock-forgets-grants ]]; then
-    # Only one seed in several hundred shows this fault: search again if the trial changes.
-    trials_notice "$mutation" "${promises[$mutation]}" simulate-locks --seed 255 --runs 1
+    # One seed in several hundred shows this fault and the next. The search starts at a known one.
+    trials_notice "$mutation" 424 1000 simulate-locks
+  elif [[ $mutation == majority-votes-at-once ]]; then
+    trials_notice "$mutation" 261 1000 simulate-locks --majority
   elif [[ $mutation == lock-* ]]; then
-    trials_notice "$mutation" "${promises[$mutation]}" simulate-locks --runs 100
+    trials_notice "$mutation" 1 100 simulate-locks
   elif [[ $mutation == majority-* && -v promises[$mutation] ]]; then
-    trials_notice "$mutation" "${promises[$mutation]}" simulate-locks --majority --runs 200
+    trials_notice "$mutation" 1 200 simulate-locks --majority
   elif [[ $mutation == majority-* ]]; then
     # Random faults rarely give the order of events that these rules are for.
     tests_notice "$mutation" LeaseTests
   elif [[ $mutation == message-* ]]; then
-    trials_notice "$mutation" "${promises[$mutation]}" simulate-messages --runs 30
+    trials_notice "$mutation" 1 30 simulate-messages
   elif [[ $mutation == load-never-shares ]]; then
     # Few seeds have enough writes to exceed the budget without sharing.
     seeds_notice "$mutation" 540
