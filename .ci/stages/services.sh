@@ -6,17 +6,24 @@
 #   TRANSPORTS=grpc .ci/run services uses only these transports
 source .ci/lib/builds.sh
 
+# Five busy servers on an unoptimized gRPC need more than two cores, and miss their deadlines.
+build_shop() {
+  GRAPEVINE=$PWD/.build-traits/package built -c release --product shop \
+    --package-path Tests/Integrations --scratch-path .build-traits "${lean[@]}"
+}
+
 needs_namespaces
 needs python3 python3
 needs nft nftables
 needs openssl openssl
 once build_integrations
+once build_shop
 in_real_time
 
 updates=${UPDATES:-4} duration=${DURATION:-30}
 draw_fresh_seed
 for transport in ${TRANSPORTS:-udp tcp encrypted grpc}; do
   patience=$((30 * updates + 2 * duration + 900)) bounded python3 -B \
-    Tests/Integrations/Services/scenes.py "$integrations/shop" \
+    Tests/Integrations/Services/scenes.py .build-traits/release/shop \
     "$transport" "$updates" "$duration" "$fresh"
 done
