@@ -46,6 +46,9 @@ extension Engine {
     try messaging.respond(response, to: call, &node)
   }
 
+  /// Keeps the recipients from handling an open call that hasn't reached them yet.
+  package mutating func withdrawCall(_ id: CallID) { messaging.withdraw(id) }
+
   /// Cancels a call; no further outcome follows.
   package mutating func cancelCall(_ id: CallID) { messaging.cancel(id, at: node.clock) }
 

@@ -7,6 +7,7 @@ final class MessageCluster {
   let simulation: Simulation
   /// The broadcasts that each node received, in order; `-3` stands for three missed broadcasts.
   private(set) var texts: [Int: [String]] = [:]
+  private(set) var calls: [IncomingCall] = []
   private(set) var answers: [ClusterMessage] = []
   private(set) var failures: [ClusterMessage.Failure] = []
   private(set) var progressCount = 0
@@ -39,17 +40,18 @@ final class MessageCluster {
     try call(.ask, text, to: nodes, on: topic, by: node)
   }
 
+  @discardableResult
   func call(
     _ kind: CallMessage.Kind,
     _ text: String,
     to nodes: [Int],
     on topic: String = "t",
-    by node: Int = 0
-  ) throws {
+    by node: Int = 0,
+    timeout: Duration = .seconds(20)
+  ) throws -> CallID {
     let names = nodes.map { "node-\($0)" }
-    try simulation.mutate(node) { engine, now in
-      let end = now + .seconds(20)
-      _ = try engine.call(kind, text.payloadBytes, on: topic, to: names, deadline: end, now: now)
+    return try simulation.mutate(node) {
+      try $0.call(kind, text.payloadBytes, on: topic, to: names, deadline: $1 + timeout, now: $1).id
     }
   }
 
@@ -71,6 +73,7 @@ final class MessageCluster {
     case .missed(let count, _, _): texts[node, default: []].append("-\(count)")
     case .progress: progressCount += 1
     case .call(let call):
+      calls.append(call)
       simulation.respond(to: call, at: node) {
         call.isQuestion ? .answer(call.message.payload) : .accepted
       }

@@ -22,6 +22,7 @@ extension MessageSender {
     case .success(let message): return message
     case .failure(let failure): throw error(for: failure, on: call.topic)
     case nil:
+      runtime.withEngine { engine, _ in engine.withdrawCall(id) }
       hub.messages.cancel(id)
       throw error(for: ClusterMessage.Failure(members[0], .cancelled), on: call.topic)
     }

@@ -17,7 +17,7 @@ package struct CallMessage: Sendable, Hashable {
 
   var kind: Kind
   var call: CallID
-  /// The caller's timeout in milliseconds; zero in a response.
+  /// The milliseconds that the call had left when it was transmitted; zero in a response.
   var timeout: UInt32 = 0
   var payload: [UInt8]
 
@@ -31,6 +31,18 @@ package struct CallMessage: Sendable, Hashable {
     bytes.appendFixed(UInt64(timeout), size: 4)
     bytes += payload
     return bytes
+  }
+
+  /// Overwrites the timeout of the encoded call that begins at `index`.
+  static func setTimeout(_ time: TimeAmount, in bytes: inout [UInt8], at index: Int) {
+    let timeout = timeout(for: time)
+    for byte in 0..<4 {
+      bytes[index + headerSize - 4 + byte] = UInt8(truncatingIfNeeded: timeout >> (8 * byte))
+    }
+  }
+
+  static func timeout(for time: TimeAmount) -> UInt32 {
+    time == .zero ? 0 : UInt32(clamping: time.wholeMilliseconds + 1)
   }
 
   /// Decodes a message, reusing its buffer for the payload.

@@ -70,6 +70,12 @@ struct Calls: Sendable {
     laneCounts.releaseSpareCapacity()
   }
 
+  /// Keeps the recipients from handling a call that hasn't reached them yet.
+  func withdraw(_ id: CallID, from channels: inout OutgoingChannels) {
+    guard let call = calls[id] else { return }
+    for (key, _) in call.waiting { channels.withdraw(id, on: call.lane.topic, from: key) }
+  }
+
   mutating func membersDidChange(at now: Instant) {
     if !calls.isEmpty { checkAt = now }
   }
@@ -93,13 +99,13 @@ struct Calls: Sendable {
   }
 
   /// Fails the recipients that are down or have left, and all recipients of calls that timed out.
-  mutating func advance(_ node: inout LocalNode) {
+  mutating func advance(_ channels: inout OutgoingChannels, _ node: inout LocalNode) {
     if node.clock >= checkAt {
       checkAt = .never
-      for id in ids { failRecipients(of: id, reasonIfLive: nil, &node) }
+      for id in ids { failRecipients(of: id, reasonIfLive: nil, &channels, &node) }
     }
     while node.clock >= dueAt, let timeout = timeouts.popMin() {
-      failRecipients(of: timeout.id, reasonIfLive: .timedOut, &node)
+      failRecipients(of: timeout.id, reasonIfLive: .timedOut, &channels, &node)
     }
   }
 
@@ -120,13 +126,16 @@ struct Calls: Sendable {
   private mutating func failRecipients(
     of id: CallID,
     reasonIfLive liveReason: ClusterMessage.Failure.Reason?,
+    _ channels: inout OutgoingChannels,
     _ node: inout LocalNode
   ) {
-    let waiting = (calls[id]?.waiting ?? []).filter { key, member in
+    guard let call = calls[id] else { return }
+    let waiting = call.waiting.filter { key, member in
       let state = node.members.slot(of: key).map { node.members.status($0).state }
       guard let reason = state == .alive ? liveReason : state == .left ? .left : .down else {
         return true
       }
+      if state != .alive { channels.withdraw(id, on: call.lane.topic, from: key) }
       fail(id, .init(member, reason), &node)
       return false
     }

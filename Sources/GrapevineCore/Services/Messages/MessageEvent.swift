@@ -17,8 +17,12 @@ package struct IncomingCall: Sendable, Hashable {
   package let message: ClusterMessage
   /// Whether the sender expects an answer, and not only an acknowledgement.
   package let isQuestion: Bool
+  package let receivedAt: Instant
   /// The time at which the sender stops waiting.
   package let deadline: Instant
+
+  /// The time that the call had left when it was received.
+  package var timeout: TimeAmount { deadline.since(receivedAt) }
 }
 
 /// A node's response to an incoming call.

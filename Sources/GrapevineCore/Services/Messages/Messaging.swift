@@ -116,10 +116,10 @@ extension Messaging {
     let message = CallMessage(
       kind: kind,
       call: node.instance &+ node.outbox.nextTicket(),
-      timeout: UInt32(clamping: deadline.since(node.clock).wholeMilliseconds + 1),
+      timeout: CallMessage.timeout(for: deadline.since(node.clock)),
       payload: payload
     )
-    try send(message, on: topic, to: keys, &node)
+    try send(message, on: topic, to: keys, deadline: deadline, &node)
     courier.metrics.callsOut += keys.count
     calls.begin(message.call, in: lane, isNested: isNested, deadline: deadline, &node)
     return (message.call, node.members.identities(of: keys))
@@ -135,7 +135,7 @@ extension Messaging {
       return
     }
     let message = CallMessage(kind: response.kind, call: call.id, payload: response.payload)
-    try send(message, on: call.message.topic, to: [key], &node)
+    try send(message, on: call.message.topic, to: [key], deadline: call.deadline, &node)
   }
 
   mutating func cancel(_ id: CallID, at now: Instant) {
@@ -144,12 +144,15 @@ extension Messaging {
     schedule()
   }
 
+  mutating func withdraw(_ id: CallID) { calls.withdraw(id, from: &outgoing) }
+
   mutating func endCalls(_ node: inout LocalNode) { calls.endAll(&node) }
 
   private mutating func send(
     _ message: CallMessage,
     on topic: String,
     to keys: [MemberKey],
+    deadline: Instant,
     _ node: inout LocalNode
   ) throws(MessageRefusal) {
     let isCall = message.kind == .send || message.kind == .ask
@@ -159,30 +162,23 @@ extension Messaging {
       message.bytes,
       on: topic,
       to: peers.map(Destination.member),
-      isBareResponse: !isCall && message.payload.isEmpty,
+      term: CallQueue.Term(deadline: deadline, call: isCall ? message.call : nil),
       &node
     )
-    if keys.contains(node.key) { deliver(message, on: topic, from: node.id, &node) }
+    if keys.contains(node.key) { deliver(message, on: topic, from: node.id, at: node.clock, &node) }
   }
 
   private mutating func send(
     _ bytes: [UInt8],
     on topic: String,
     to targets: [Destination],
-    isBareResponse: Bool = false,
+    term: CallQueue.Term? = nil,
     _ node: inout LocalNode
   ) throws(MessageRefusal) {
     defer { schedule() }
     courier.paths.assumeRoundTrip(&node)
     do {
-      try outgoing.send(
-        bytes,
-        on: topic,
-        to: targets,
-        isBareResponse: isBareResponse,
-        &courier,
-        &node
-      )
+      try outgoing.send(bytes, on: topic, to: targets, term: term, &courier, &node)
     } catch {
       throw recordRefusal(error)
     }
@@ -275,13 +271,14 @@ extension Messaging {
       node.emit(.message(.missed(count, topic: header.topic, sender: header.sender)))
     }
     for index in output.messages.indices {
-      let bytes = exchange(&output.messages[index], with: [])
+      let (bytes, time) = exchange(&output.messages[index], with: ([], .zero))
       guard !header.isBroadcast else {
         deliver(ClusterMessage(sender: header.sender, topic: header.topic, payload: bytes), &node)
         continue
       }
       do {
-        deliver(try CallMessage.read(consume bytes), on: header.topic, from: header.sender, &node)
+        let call = try CallMessage.read(consume bytes)
+        deliver(call, on: header.topic, from: header.sender, at: time, &node)
       } catch {
         node.metrics.drops[error.reason] += 1
       }
@@ -297,6 +294,7 @@ extension Messaging {
     _ call: CallMessage,
     on topic: String,
     from sender: MemberID,
+    at arrival: Instant,
     _ node: inout LocalNode
   ) {
     let message = ClusterMessage(sender: sender, topic: topic, payload: call.payload)
@@ -307,9 +305,11 @@ extension Messaging {
         id: call.call,
         message: message,
         isQuestion: call.kind == .ask,
-        deadline: node.clock + .milliseconds(call.timeout)
+        receivedAt: node.clock,
+        deadline: arrival + .milliseconds(call.timeout)
       )
-      return node.emit(.message(.call(incoming)))
+      if node.clock < incoming.deadline { node.emit(.message(.call(incoming))) }
+      return
     case .done: calls.handleResponse(message, refusal: nil, to: call.call, &node)
     case .noListener: calls.handleResponse(message, refusal: .noListener, to: call.call, &node)
     case .busy: calls.handleResponse(message, refusal: .busy, to: call.call, &node)
@@ -325,7 +325,7 @@ extension Messaging {
 extension Messaging {
   mutating func advance(_ node: inout LocalNode) {
     let callCount = calls.count
-    calls.advance(&node)
+    calls.advance(&outgoing, &node)
     if calls.count < callCount { recordProgress(at: node.clock) }
     if node.clock >= progressAt {
       progressAt = .never

@@ -2,12 +2,23 @@
 struct Channel: Sendable {
   var header: ChannelHeader
   var log = MessageLog()
+  var calls: CallQueue = CallQueue()
+
+  var messageCount: Int { log.count + calls.count }
+  /// The memory that the messages use, in bytes.
+  var size: Int { log.size + calls.size }
+  /// The number of messages that the channel no longer holds.
+  var releasedCount: UInt64 { log.first.count + calls.skippedCount }
 
   /// Returns the first segment of `range` as a record of at most `size` bytes, and the offset at
   /// which the segment ends.
-  func segment(of range: Range<UInt64>, size: Int) -> (record: ChannelRecord, end: UInt64) {
-    let part = range.prefix(size - header.segmentOverhead)
-    return (.segment(header, offset: part.lowerBound, log.bytes(in: part)), part.upperBound)
+  func segment(of range: Range<UInt64>, size: Int, now: Instant)
+    -> (record: ChannelRecord, end: UInt64)
+  {
+    var bytes = log.bytes(in: range.prefix(size - header.segmentOverhead))
+    let start = range.lowerBound
+    calls.stamp(&bytes, from: start, now: now)
+    return (.segment(header, offset: start, bytes), start + UInt64(bytes.count))
   }
 
   /// Returns the parts of `gaps` that could no longer be in a push tree at the time of a poll.

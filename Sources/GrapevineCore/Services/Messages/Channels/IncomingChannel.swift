@@ -7,7 +7,7 @@ struct IncomingChannel: Sendable, ScheduledChannel {
   /// The messages that a record completed, and the number of messages that were missed before them.
   struct Output {
     var missed: UInt64 = 0
-    var messages: [[UInt8]] = []
+    var messages: [(bytes: [UInt8], startedAt: Instant)] = []
   }
 
   private(set) var channel: Channel
@@ -67,7 +67,8 @@ extension IncomingChannel {
     switch record {
     case .segment(_, let offset, let bytes):
       hasStarted = hasStarted || offset == 0
-      reassembly.add(bytes, at: offset, limit: 4 * node.configuration.messages.window)
+      let limit = 4 * node.configuration.messages.window
+      reassembly.add(bytes, at: offset, limit: limit, now: node.clock)
     case .poll(_, let clock, _, _) where !hasStarted:
       // Convert the join time to the sender's clock. The poll's latency and a clock drift of up to
       // 0.1% can only make the result earlier.
@@ -126,7 +127,7 @@ extension IncomingChannel {
     do {
       while let message = try reassembly.next(limit: limit) {
         channel.log.append(message, at: node.clock)
-        output.messages.append(message)
+        output.messages.append((message, reassembly.startedAt))
       }
     } catch {
       node.metrics.drops[error.reason] += 1

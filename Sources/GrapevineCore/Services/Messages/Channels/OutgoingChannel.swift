@@ -31,17 +31,30 @@ struct OutgoingChannel: Sendable, ScheduledChannel {
     self.target = target
   }
 
-  var size: Int { channel.log.size }
+  var size: Int { channel.size }
+  private var unsentSize: Int {
+    Int(channel.log.end.offset - transmitter.sent) + channel.calls.length
+  }
   var dueAt: Instant { min(sendAt, transmitter.dueAt) }
 }
 
 // MARK: Sending
 
 extension OutgoingChannel {
-  mutating func append(_ bytes: [UInt8], _ courier: inout Courier, _ node: inout LocalNode) {
+  /// Adds a message; a broadcast has no term.
+  mutating func append(
+    _ bytes: [UInt8],
+    _ term: CallQueue.Term?,
+    _ courier: inout Courier,
+    _ node: inout LocalNode
+  ) {
     refreshRecipients(&node)
-    if channel.log.count == 0 { lastActiveAt = node.clock }
-    channel.log.append(bytes, at: node.clock)
+    if channel.messageCount == 0 { lastActiveAt = node.clock }
+    if let term {
+      channel.calls.append(bytes, term, now: node.clock)
+    } else {
+      channel.log.append(bytes, at: node.clock)
+    }
     let isBurst = node.clock < exchange(&burstEndsAt, with: node.clock.advanced(by: Self.burstGap))
     // In a burst, wait for the driver's next turn, so that the messages until then share packets.
     if isBurst, target != .everyone {
@@ -50,6 +63,8 @@ extension OutgoingChannel {
       send(&courier, &node)
     }
   }
+
+  mutating func withdraw(_ call: CallID) { channel.calls.withdraw(call) }
 
   mutating func advance(_ courier: inout Courier, _ node: inout LocalNode) {
     refreshRecipients(&node)
@@ -74,11 +89,12 @@ extension OutgoingChannel {
       offset > previousOffset ?? 0
     {
       channel.log.drop(upTo: offset)
+      channel.calls.trim(to: channel.log, now: node.clock)
       lastActiveAt = node.clock
     }
     // The window may have advanced. Defer the send, so that a batch of receipts needs only one scan
     // of the recipients.
-    if transmitter.sent < channel.log.end.offset { sendAt = min(sendAt, node.clock) }
+    if unsentSize > 0 { sendAt = min(sendAt, node.clock) }
   }
 
   /// Resumes sending after waiting for capacity on the path to `destination`.
@@ -95,7 +111,7 @@ extension OutgoingChannel {
   private mutating func send(_ courier: inout Courier, _ node: inout LocalNode) {
     sendAt = .never
     var audience: Audience?
-    while transmitter.sent < channel.log.end.offset {
+    while unsentSize > 0 {
       guard rateLimitedUntil.since(node.clock) <= Courier.rateLimitSlack,
         Courier.hasPacketCapacity(&node)
       else {
@@ -117,11 +133,10 @@ extension OutgoingChannel {
     _ courier: inout Courier,
     _ node: inout LocalNode
   ) -> Bool {
-    let unsent = transmitter.sent..<channel.log.end.offset
-    let peer = courier.chooseRoute(to: key, for: unsent.count, &node)
+    let peer = courier.chooseRoute(to: key, for: unsentSize, &node)
     // A receiver buffers up to four windows of segments while a lost packet is being repaired.
     let window = node.configuration.messages.window * (peer.route == .stream ? 4 : 1)
-    guard unsent.lowerBound < transmitter.acknowledged(by: { _ in true }) + UInt64(window) else {
+    guard transmitter.sent < transmitter.acknowledged(by: { _ in true }) + UInt64(window) else {
       return false
     }
     guard courier.admit(channel.header.id, to: peer, &node) else {
@@ -129,7 +144,10 @@ extension OutgoingChannel {
       return false
     }
     let size = courier.maximumRecordSize(to: peer, packetSize: node.configuration.maximumPacketSize)
-    let (segment, end) = channel.segment(of: unsent, size: size)
+    channel.calls.fill(&channel.log, upTo: transmitter.sent + UInt64(size), now: node.clock)
+    let unsent = transmitter.sent..<channel.log.end.offset
+    guard !unsent.isEmpty else { return false }
+    let (segment, end) = channel.segment(of: unsent, size: size, now: node.clock)
     courier.send(segment, to: peer, &node)
     transmitter.recordSent(upTo: end, at: node.clock)
     if peer.route == .stream {
@@ -164,7 +182,7 @@ extension OutgoingChannel {
     guard courier.paths.admit(channel.header.id, to: .everyone, at: node.clock) else {
       return false
     }
-    let (segment, end) = channel.segment(of: unsent, size: size)
+    let (segment, end) = channel.segment(of: unsent, size: size, now: node.clock)
     let pollTargets = courier.broadcast(segment, to: audience, &node)
     transmitter.recordSent(upTo: end, at: node.clock)
     if end == unsent.upperBound { coalesceUntil = node.clock.advanced(by: Self.coalescingDelay) }
@@ -191,8 +209,9 @@ extension OutgoingChannel {
 extension OutgoingChannel {
   /// Returns whether the live members have acknowledged every message.
   func isDelivered(_ node: inout LocalNode) -> Bool {
+    if let member = target.member, !node.members.isLive(member) { return true }
     let end = channel.log.end.offset
-    return transmitter.sent == end
+    return unsentSize == 0
       && !transmitter.recipients.contains { $0.lacks(end) && isAwaited($0, &node) }
   }
 
@@ -200,25 +219,33 @@ extension OutgoingChannel {
   ///
   /// A message is dropped only if every live member has acknowledged it. Very slow members don't
   /// count.
-  mutating func evictMessages(_ node: inout LocalNode, while isNeeded: (MessageLog) -> Bool) {
-    guard isNeeded(channel.log) else { return }
+  mutating func evictMessages(_ node: inout LocalNode, while isNeeded: (Channel) -> Bool) {
+    guard isNeeded(channel) else { return }
+    channel.calls.trim(to: channel.log, now: node.clock)
     refreshRecipients(&node)
     let offset = transmitter.acknowledged { isAwaited($0, &node) }
-    while isNeeded(channel.log), channel.log.dropFirst(upTo: offset) {}
-    guard target == .everyone, isNeeded(channel.log), !transmitter.audience(&node).indices.isEmpty
+    while isNeeded(channel), channel.log.dropFirst(upTo: offset) {}
+    guard target == .everyone, isNeeded(channel), !transmitter.audience(&node).indices.isEmpty
     else {
       return
     }
     let overrun = transmitter.overrunRecipients(at: node.clock)
     let keepFrom = transmitter.acknowledged { !overrun.contains($0.key) && isAwaited($0, &node) }
-    while isNeeded(channel.log), channel.log.dropFirst(upTo: keepFrom) {}
+    while isNeeded(channel), channel.log.dropFirst(upTo: keepFrom) {}
   }
 
   /// Drops expired messages, and returns whether the channel itself should be kept.
   mutating func expire(_ node: inout LocalNode) -> Bool {
     if case .member(let member) = target {
-      guard channel.log.count > 0 else { return node.clock.since(lastActiveAt) < Self.idleLimit }
-      return node.members.isLive(member) && lastActiveAt >= node.retentionStart
+      channel.calls.trim(to: channel.log, now: node.clock)
+      guard channel.messageCount > 0 else { return node.clock.since(lastActiveAt) < Self.idleLimit }
+      guard let slot = node.members.slot(of: member), lastActiveAt >= node.retentionStart else {
+        return false
+      }
+      refreshRecipients(&node)
+      // A member that is down may only be cut off, and still wait for its answers.
+      return node.members.isLive(slot)
+        || node.members.isDown(slot) && node.clock < channel.calls.respondsUntil
     }
     refreshRecipients(&node)
     guard channel.log.count > 0 else { return true }

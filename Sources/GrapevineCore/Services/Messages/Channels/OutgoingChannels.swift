@@ -33,7 +33,7 @@ struct OutgoingChannels: Sendable {
     _ bytes: [UInt8],
     on topic: String,
     to targets: [Destination],
-    isBareResponse: Bool,
+    term: CallQueue.Term?,
     _ courier: inout Courier,
     _ node: inout LocalNode
   ) throws(MessageRefusal) {
@@ -45,6 +45,7 @@ struct OutgoingChannels: Sendable {
     // Let a response without a payload exceed the limits. A refused response is never retried, so
     // the caller would time out.
     let limit = node.configuration.messages.sendByteLimit + Self.responseReserve
+    let isBareResponse = term != nil && term?.call == nil && bytes.count == CallMessage.headerSize
     if !isBareResponse || !fits(within: limit) {
       let size = bytes.count + MessageLog.overhead
       for id in channels { try ensureCapacity(for: size, in: id, &node) }
@@ -53,7 +54,13 @@ struct OutgoingChannels: Sendable {
       }
     }
     shared.add(size: bytes.count, to: channels, of: table)
-    for id in channels { table.update(id) { $0.append(bytes, &courier, &node) } }
+    for id in channels { table.update(id) { $0.append(bytes, term, &courier, &node) } }
+  }
+
+  /// Keeps a member from handling a call that hasn't reached it yet.
+  mutating func withdraw(_ call: CallID, on topic: NameKey, from member: MemberKey) {
+    guard let id = ids[Address(topic: topic, target: .member(member))] else { return }
+    table.update(id) { $0.withdraw(call) }
   }
 
   mutating func expire(_ node: inout LocalNode) {
@@ -103,13 +110,14 @@ struct OutgoingChannels: Sendable {
     _ node: inout LocalNode
   ) throws(MessageRefusal) {
     let limits = node.configuration.messages
-    func reachedLimit(_ log: MessageLog) -> String? {
-      if log.count >= limits.queueLimit { return "queueLimit" }
-      return log.count > 0 && log.size + size > limits.queueByteLimit ? "queueByteLimit" : nil
+    func reachedLimit(_ channel: Channel) -> String? {
+      if channel.messageCount >= limits.queueLimit { return "queueLimit" }
+      let isTooLarge = channel.messageCount > 0 && channel.size + size > limits.queueByteLimit
+      return isTooLarge ? "queueByteLimit" : nil
     }
     let setting = table.update(id) { channel in
       channel.evictMessages(&node) { reachedLimit($0) != nil }
-      return reachedLimit(channel.channel.log)
+      return reachedLimit(channel.channel)
     }
     if case let setting?? = setting { throw .full(setting: setting) }
   }

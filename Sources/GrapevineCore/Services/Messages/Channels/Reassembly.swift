@@ -3,6 +3,7 @@ struct Reassembly: Sendable {
   private struct Segment {
     let offset: UInt64
     let bytes: [UInt8]
+    let arrivedAt: Instant
 
     var end: UInt64 { offset + UInt64(bytes.count) }
   }
@@ -16,6 +17,8 @@ struct Reassembly: Sendable {
   private var lengthBytesRead = 0
   private var length = 0
   private var content: [UInt8] = []
+  /// When the first byte of the latest message arrived.
+  private(set) var startedAt: Instant = .zero
 
   private static var segmentLimit: Int { 1_024 }
 
@@ -23,8 +26,8 @@ struct Reassembly: Sendable {
   var size: Int { bufferedSize + segments.count * MessageLog.overhead + length }
 
   /// Buffers a segment, dropping the highest-offset segments if the buffer exceeds `limit` bytes.
-  mutating func add(_ bytes: [UInt8], at start: UInt64, limit: Int) {
-    let segment = Segment(offset: start, bytes: bytes)
+  mutating func add(_ bytes: [UInt8], at start: UInt64, limit: Int, now: Instant) {
+    let segment = Segment(offset: start, bytes: bytes, arrivedAt: now)
     let index = segments.partitionPoint { $0.offset > start }
     guard segment.end > offset, index == 0 || segments[index - 1].end < segment.end else { return }
     segments.insert(segment, at: index)
@@ -41,6 +44,7 @@ struct Reassembly: Sendable {
         bufferedSize -= segments.removeFirst().bytes.count
         continue
       }
+      if lengthBytesRead == 0 { startedAt = segment.arrivedAt }
       var rest = segment.bytes[Int(offset - segment.offset)...]
       while lengthBytesRead < MessageLog.lengthSize, let byte = rest.popFirst() {
         length |= Int(byte) << (8 * lengthBytesRead)

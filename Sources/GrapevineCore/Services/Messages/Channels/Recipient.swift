@@ -167,7 +167,7 @@ extension Recipient {
     while count < node.configuration.burst, let gap = remaining.first,
       courier.admit(channel.header.id, to: peer, &node)
     {
-      let (segment, end) = channel.segment(of: gap, size: size)
+      let (segment, end) = channel.segment(of: gap, size: size, now: node.clock)
       courier.send(segment, to: peer, &node)
       courier.metrics.bytesResent += Int(end - gap.lowerBound)
       (lastRepair.end, count) = (end, count + 1)

@@ -9,14 +9,16 @@ struct SharedMessages: Sendable {
   /// Records a message that is about to be appended to `channels`.
   mutating func add(size: Int, to channels: [ChannelID], of table: ChannelTable<OutgoingChannel>) {
     guard channels.count > 1, size >= Self.minimumSize else { return }
-    messages.append((size, channels.map { ($0, table[$0]?.channel.log.end.count ?? 0) }))
+    let places = channels.compactMap { table[$0]?.channel }
+      .map { ($0.header.id, $0.releasedCount + UInt64($0.messageCount)) }
+    messages.append((size, places))
   }
 
   /// Forgets dropped messages, and returns the number of bytes that the channel sizes overcount.
   @discardableResult
   mutating func update(_ table: ChannelTable<OutgoingChannel>) -> Int {
     for index in messages.indices {
-      messages[index].places.removeAll { table[$0]?.channel.log.first.count ?? .max > $1 }
+      messages[index].places.removeAll { table[$0]?.channel.releasedCount ?? .max > $1 }
     }
     messages.removeAll { $0.places.count < 2 }
     messages.releaseSpareCapacity()

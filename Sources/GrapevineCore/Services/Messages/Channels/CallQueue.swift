@@ -1,0 +1,99 @@
+/// Holds the calls and responses for one member until their turn, and keeps their timeouts current.
+///
+/// A message in the log must be sent, because later ones build on its offset. Here it can still be
+/// skipped.
+struct CallQueue: Sendable {
+  /// How long somebody waits for a message.
+  struct Term: Sendable {
+    let deadline: Instant
+    /// The call, or nil for a response.
+    let call: CallID?
+  }
+
+  private var waiting: ArraySlice<(bytes: [UInt8], term: Term, queuedAt: Instant)> = []
+  /// The calls in the log, with the offsets at which they begin.
+  private var logged: ArraySlice<(offset: UInt64, term: Term)> = []
+  /// The calls of both lists that haven't been withdrawn.
+  private var wantedCalls: Set<CallID> = []
+  private var shedder: LoadShedder = LoadShedder()
+  /// The bytes that the waiting messages would add to the log.
+  private(set) var length: Int = 0
+  private(set) var skippedCount: UInt64 = 0
+  /// The latest deadline of any response.
+  private(set) var respondsUntil: Instant = .zero
+
+  /// The bytes of a call in the log, up to the end of its timeout.
+  private static var headSize: UInt64 { UInt64(MessageLog.lengthSize + CallMessage.headerSize) }
+
+  var count: Int { waiting.count }
+  /// The memory that the waiting messages use, in bytes.
+  var size: Int { length + count * (MessageLog.overhead - MessageLog.lengthSize) }
+
+  mutating func append(_ bytes: [UInt8], _ term: Term, now: Instant) {
+    waiting.append((bytes, term, now))
+    length += MessageLog.lengthSize + bytes.count
+    guard let call = term.call else { return respondsUntil = max(respondsUntil, term.deadline) }
+    wantedCalls.insert(call)
+  }
+
+  mutating func withdraw(_ call: CallID) { wantedCalls.remove(call) }
+
+  /// Moves messages to the log until it reaches `end`, and skips those that would be too late.
+  mutating func fill(_ log: inout MessageLog, upTo end: UInt64, now: Instant) {
+    while log.end.offset < end, let (bytes, term, queuedAt) = waiting.first {
+      guard shedder.admits(queuedAt: queuedAt, deadline: deadline(of: term), now: now) else {
+        skipFirst()
+        continue
+      }
+      if term.call != nil { logged.append((log.end.offset, term)) }
+      log.append(bytes, at: now)
+      removeFirst()
+    }
+  }
+
+  /// Frees the oldest messages that nobody waits for, and forgets the calls that the log has lost.
+  mutating func trim(to log: borrowing MessageLog, now: Instant) {
+    while let (_, term, queuedAt) = waiting.first, deadline(of: term) <= now {
+      shedder.recordTimeout(after: deadline(of: term).since(queuedAt))
+      skipFirst()
+    }
+    while let first = logged.first, first.offset < log.first.offset {
+      if let call = logged.removeFirst().term.call { withdraw(call) }
+    }
+    if logged.isEmpty { logged = [] }
+    wantedCalls.releaseSpareCapacity()
+  }
+
+  /// Writes the time that each call has left into a segment that begins at `start`.
+  ///
+  /// A segment that would end inside the head of a call ends before it. Otherwise the receiver
+  /// could combine two halves from different times.
+  func stamp(_ bytes: inout [UInt8], from start: UInt64, now: Instant) {
+    let end = start + UInt64(bytes.count)
+    for (offset, term) in logged[logged.partitionPoint { $0.offset >= start }...] {
+      guard offset + Self.headSize <= end else {
+        if start < offset, offset < end { bytes.removeLast(Int(end - offset)) }
+        return
+      }
+      let index = Int(offset - start) + MessageLog.lengthSize
+      CallMessage.setTimeout(deadline(of: term).since(now), in: &bytes, at: index)
+    }
+  }
+
+  private func deadline(of term: Term) -> Instant {
+    term.call.map(wantedCalls.contains) == false ? .zero : term.deadline
+  }
+
+  private mutating func skipFirst() {
+    if let call = waiting.first?.term.call { withdraw(call) }
+    skippedCount += 1
+    removeFirst()
+  }
+
+  private mutating func removeFirst() {
+    // A slice keeps its removed elements alive.
+    length -= MessageLog.lengthSize + exchange(&waiting[waiting.startIndex].bytes, with: []).count
+    waiting.removeFirst()
+    if waiting.isEmpty { (waiting, shedder) = ([], LoadShedder()) }
+  }
+}
