@@ -60,7 +60,7 @@ public final class Node: Sendable {
     watcherQueueLimit = configuration.watcherQueueLimit
     watcherQueueByteLimit = configuration.watcherQueueByteLimit
     keyWindows = KeyWindows(limit: watcherQueueLimit, byteLimit: watcherQueueByteLimit)
-    log = NodeLog(sink: configuration.logSink, node: name, thread: loop.delivery)
+    log = NodeLog(sink: configuration.logSink, node: name, thread: loop.logThread)
     seedRefresher = SeedRefresher(
       seeds: configuration.seeds,
       seedAddresses: configuration.seedAddresses,

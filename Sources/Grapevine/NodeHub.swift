@@ -42,6 +42,7 @@ final class NodeHub: Sendable {
   let requests: RequestTable
   let messages: MessageRouter
   let views = ViewRouter()
+  let failures: FailureLog
   let decodingFailures: DecodingFailures
   /// Recent changes, for the status page; nil if the page is off.
   let journal: ChangeJournal?
@@ -63,12 +64,13 @@ final class NodeHub: Sendable {
   ) {
     self.name = name
     self.log = log
+    failures = FailureLog(log: log)
     decodingFailures = DecodingFailures(log: log)
     requests = RequestTable(name: name)
     self.peerPublisher = peerPublisher
     self.journal = journal
     rings = journal == nil ? nil : RingMonitor()
-    messages = MessageRouter(topics: journal == nil ? nil : TopicTable())
+    messages = MessageRouter(topics: journal == nil ? nil : TopicTable(), failures: failures)
     self.onPeerLost = onPeerLost
   }
 
@@ -209,7 +211,10 @@ extension NodeHub: NodeRuntimeDelegate {
     log.wake()
     peerPublisher.wake()
     views.deliver()
-    for case let subscriber? in subscribers { subscriber.wake() }
+    for case let subscriber? in subscribers {
+      subscriber.reportIfStuck(to: failures)
+      subscriber.wake()
+    }
     for callback in callbacks { callback() }
     requests.deliver()
   }

@@ -1,9 +1,14 @@
 internal import Synchronization
 
-/// Schedules the callbacks of one watcher or log sink on the delivery thread, in order and in
-/// batches.
+/// A thread that runs the batches of deliveries.
+package protocol DeliveryScheduler: AnyObject, Sendable {
+  /// Schedules one batch of `delivery`, which must not be scheduled or running already.
+  func schedule(_ delivery: Delivery)
+}
+
+/// Schedules the callbacks of one watcher or log sink on a thread, in order and in batches.
 package final class Delivery: Sendable {
-  private let thread: DeliveryThread
+  private let thread: any DeliveryScheduler
   private let hasPending: @Sendable () -> Bool
   private let deliverNext: @Sendable () -> Bool
   /// Whether a batch is scheduled or running.
@@ -14,7 +19,7 @@ package final class Delivery: Sendable {
 
   /// Creates a delivery; `deliverNext` delivers one item, or returns false if none is pending.
   package init(
-    thread: DeliveryThread,
+    thread: any DeliveryScheduler,
     hasPending: @escaping @Sendable () -> Bool,
     deliverNext: @escaping @Sendable () -> Bool
   ) {

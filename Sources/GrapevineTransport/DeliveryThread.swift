@@ -3,7 +3,7 @@
 /// The thread lends its loop out while it delivers. If the loop has work meanwhile, the kernel
 /// wakes a standby thread, which does that work. So a quick callback costs no change of thread, and
 /// a slow one blocks only other callbacks. The standby thread starts with the first delivery.
-package final class DeliveryThread: Sendable {
+package final class DeliveryThread: DeliveryScheduler {
   /// Starts a thread that runs the closure.
   package typealias Starter = @Sendable (@escaping @Sendable () -> Void) throws(SystemError) -> Void
 
@@ -31,8 +31,7 @@ package final class DeliveryThread: Sendable {
     try NativeThread.start(name: "grapevine-spare", body)
   }
 
-  /// Schedules one batch of `delivery`, which must not be scheduled or running already.
-  func schedule(_ delivery: Delivery) {
+  package func schedule(_ delivery: Delivery) {
     state.withLockNotifying { state in
       state.ready.append(delivery)
       guard !state.isDelivering else { return }

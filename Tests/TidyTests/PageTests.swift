@@ -87,10 +87,8 @@ import Testing
   }
 
   @Test func `documents exactly the metrics that the code exports`() throws {
-    let code = try ["NodeMetrics", "ClusterMessage.Metrics"].flatMap { type in
-      let home = "Sources/Grapevine/Diagnostics/Metrics/\(type)+Families.swift"
-      return try #require(SourceTree.file(home)).text.split(separator: "\"")
-    }
+    let code = SourceTree.swiftFiles(under: "Sources/Grapevine/Diagnostics/Metrics")
+      .flatMap { $0.text.split(separator: "\"") }
     let page = try #require(SourceTree.file("docs/operations/metrics.md")).text
       .split { !($0.isLetter || $0.isNumber || $0 == "_") }
     let told = Set(code.filter { $0.hasPrefix("grapevine_") })

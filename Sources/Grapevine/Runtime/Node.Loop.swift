@@ -3,13 +3,14 @@ package import GrapevineTransport
 extension Node {
   /// An event loop that several nodes of a process can share.
   ///
-  /// One thread serves the sockets and the protocol of all its nodes, and calls watchers, observers
-  /// and log sinks. A second thread takes over the protocol during such a call; a third serves
-  /// status pages. Each node retains its loop, and the loop stops when the last reference to it is
-  /// released.
+  /// One thread serves the sockets and the protocol of all its nodes, and calls watchers and
+  /// observers. A second thread takes over the protocol during such a call. Two more call log sinks
+  /// and serve status pages. Each node retains its loop, and the loop stops when the last reference
+  /// to it is released.
   public final class Loop: Sendable {
     package let eventLoop: EventLoop
     var delivery: DeliveryThread { eventLoop.delivery }
+    let logThread: LogThread
     package let sleepers = Sleepers()
     let sleepersID: ClientID
     let resolver: Resolver
@@ -27,6 +28,7 @@ extension Node {
       self.resolver = resolver
       do {
         eventLoop = try EventLoop()
+        logThread = LogThread(fallback: eventLoop.delivery)
         sleepersID = try eventLoop.add(sleepers)
       } catch {
         throw NodeError(error, value: "event loop")

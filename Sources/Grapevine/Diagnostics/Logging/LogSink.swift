@@ -75,10 +75,9 @@ extension LogRecord: CustomStringConvertible {
 /// By default warnings and errors go to standard error, through a ``StandardErrorSink``. The trait
 /// `SwiftLog` adds a sink for swift-log.
 ///
-/// The sink gets one record at a time, in order and outside all locks. It is called on the thread
-/// that also calls the watchers of the node's ``Node/Loop``, so a slow sink delays watchers, but
-/// never gossip. Up to 1,000 records are queued. Further records are dropped, and a separate record
-/// reports how many.
+/// The sink gets one record at a time, in order and outside all locks. The sinks of a ``Node/Loop``
+/// share a thread, so a slow sink delays other sinks, but neither watchers nor gossip. Up to 1,000
+/// records are queued. Further records are dropped, and a separate record reports how many.
 public protocol LogSink: Sendable {
   /// The lowest level that the sink receives; read once, when the node starts.
   var minimumLevel: LogLevel { get }

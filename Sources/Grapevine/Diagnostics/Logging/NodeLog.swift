@@ -3,7 +3,7 @@ import GrapevineTransport
 
 /// Turns a node's events into log records and queues them for its log sink.
 ///
-/// The queue is bounded, and the delivery thread drains it. Records can be added from any thread. A
+/// The queue is bounded, and the log thread drains it. Records can be added from any thread. A
 /// caller that adds them under the engine's lock must call `wake` after unlocking.
 final class NodeLog: Sendable {
   /// The maximum number of records queued for the sink.
@@ -14,13 +14,13 @@ final class NodeLog: Sendable {
   private let records: Locked<BoundedQueue<Entry>>
   private let delivery: Delivery?
 
-  /// A record with its creation time, since a slow watcher may delay the record's delivery.
+  /// A record with its creation time, since a slow sink may delay the record's delivery.
   private struct Entry {
     let record: LogRecord
     let time = LogTime.now()
   }
 
-  init(sink: (any LogSink)?, node: String, thread: DeliveryThread) {
+  init(sink: (any LogSink)?, node: String, thread: LogThread) {
     minimumLevel = sink?.minimumLevel ?? .error
     self.node = node
     let records = Locked(BoundedQueue<Entry>(limit: Self.limit))

@@ -29,7 +29,7 @@ public struct StandardErrorSink: LogSink {
   package func log(_ record: LogRecord, at time: LogTime) {
     let line = "\(time) \(record)".printable + "\n"
     var remaining = Array(line.utf8)[...]
-    // Never block indefinitely: watchers share this thread, and a pipe's reader may stall. A pipe
+    // Never block indefinitely: other sinks share this thread, and a reader may stall. A pipe
     // that polls as writable accepts 4,096 bytes without blocking.
     while !remaining.isEmpty, waitUntilWritable() {
       let count = remaining.prefix(4_096).withUnsafeBytes {

@@ -330,6 +330,7 @@ extension NodeMetrics {
       "Times that work on a key outlasted its drain period.",
       drainOverrunCount ?? 0
     )
+    failures?.list(in: &list)
   }
 
   private func listState(in list: inout FamilyList) {

@@ -42,6 +42,9 @@ public struct NodeMetrics: Sendable, Hashable, Codable {
   /// How often a typed key or message was skipped because it didn't decode; nil only in metrics
   /// decoded from a release without this counter.
   public let undecodableValueCount: Int?
+  /// The failures of handlers, loads and watchers; nil only in metrics decoded from a release
+  /// without these counters.
+  public let failures: Failures?
   /// The members that went down, counted by detection method; nil only in metrics decoded from a
   /// release without fast detection.
   public let detections: DetectionCounts?
@@ -121,6 +124,7 @@ extension Node {
       isInMinority: report.isInMinority,
       drainOverrunCount: hub.drainOverrunCount,
       undecodableValueCount: hub.decodingFailures.count,
+      failures: hub.failures.counts,
       detections: report.detections,
       livenessConnectionCount: report.livenessConnectionCount,
       subscriberCount: hub.subscriberCount,

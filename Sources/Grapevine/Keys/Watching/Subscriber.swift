@@ -1,3 +1,4 @@
+import GrapevineCore
 import GrapevineTransport
 
 /// Connects an event queue to its consumer: a watcher on the delivery thread, or an event stream's
@@ -7,6 +8,11 @@ final class Subscriber: Sendable {
   /// Calls the watcher; nil for an event stream.
   private let delivery: Delivery?
   private let readers = Waiters()
+  /// When the watcher's running call began; nil if there is none, or it has been reported.
+  private let calledAt: Locked<Instant?> = Locked(nil)
+
+  /// How long a call may take before the watcher counts as stuck.
+  private static let stuckThreshold: TimeAmount = .seconds(1)
 
   /// Creates the subscriber of an event stream.
   init(queue: EventQueue) {
@@ -17,9 +23,11 @@ final class Subscriber: Sendable {
   /// Creates the subscriber of a watcher.
   init(queue: EventQueue, thread: DeliveryThread, handler: @escaping @Sendable (Notice) -> Void) {
     self.queue = queue
-    delivery = Delivery(thread: thread, hasPending: { queue.hasPending }) {
+    delivery = Delivery(thread: thread, hasPending: { queue.hasPending }) { [calledAt] in
       guard case .deliver(let notice) = queue.next() else { return false }
+      calledAt.withLock { $0 = MonotonicClock.now() }
       handler(notice)
+      calledAt.withLock { $0 = nil }
       return true
     }
   }
@@ -31,6 +39,24 @@ final class Subscriber: Sendable {
     } else if queue.isReady {
       readers.wake()
     }
+  }
+
+  /// Reports a call that blocks; the node checks this at each event, since those must wait.
+  func reportIfStuck(to failures: FailureLog) {
+    let start = calledAt.withLock { time in
+      time.map(MonotonicClock.now().since) ?? .zero >= Self.stuckThreshold ? time.take() : nil
+    }
+    guard let start else { return }
+    failures.record(
+      \.stuckWatchers,
+      of: "",
+      .warning,
+      "a watcher blocks, and delays all others",
+      [
+        "duration": Duration(MonotonicClock.now().since(start)).readable,
+        "fix": "do slow work in a task, or read events() instead",
+      ]
+    )
   }
 
   /// Stops accepting events, and triggers delivery of the queued ones.

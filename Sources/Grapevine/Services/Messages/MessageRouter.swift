@@ -40,9 +40,11 @@ final class MessageRouter: Sendable {
   let progress = Waiters()
   /// The per-topic counters, or nil if the node has no status page.
   let topics: TopicTable?
+  private let failures: FailureLog
   private let state = Locked(State())
 
-  init(topics: TopicTable?) {
+  init(topics: TopicTable?, failures: FailureLog) {
+    self.failures = failures
     self.topics = topics
   }
 
@@ -137,6 +139,7 @@ extension MessageRouter {
       return (state.receivers.toWake, state.receivers.responses, state.hasCapacity, state.runtime)
     }
     if !responses.isEmpty {
+      for (response, call) in responses { failures.record(response, to: call) }
       runtime?.withEngine { engine, now in
         for (response, call) in responses { try? engine.respond(response, to: call, now: now) }
       }

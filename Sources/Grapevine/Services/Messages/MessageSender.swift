@@ -70,6 +70,7 @@ struct MessageSender: Sendable {
 
   /// Sends a handler's response, unless the caller has timed out.
   func respond(_ response: CallResponse, to call: IncomingCall) async {
+    if !hub.isClosed { hub.failures.record(response, to: call) }
     guard MonotonicClock.now() < call.deadline else { return }
     let (topic, caller) = (call.message.topic, call.message.sender.name)
     let lane = BackpressureQueue.Lane(.response, topic: topic, recipients: [caller])

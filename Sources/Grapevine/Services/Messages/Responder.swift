@@ -25,7 +25,6 @@ final class Responder: Sendable {
     /// The number and the total payload size of all handlers that haven't returned.
     var open: (count: Int, size: Int) = (0, 0)
     var timerAt: Instant = .never
-    var nextWarningAt: Instant = .zero
 
     mutating func change(_ number: Int, _ body: (inout Run?) -> Void) {
       func change(_ run: inout Run?) -> Int {
@@ -41,7 +40,6 @@ final class Responder: Sendable {
   static let stuckThreshold: Duration = .seconds(1)
   /// The shortest time between two scans for timeouts.
   private static let scanInterval: Duration = .milliseconds(10)
-  private static let warningInterval: Duration = .seconds(60)
 
   let topic: String
   let inbox: Inbox<IncomingCall>
@@ -158,17 +156,14 @@ extension Responder {
       if run.hasExpired { stopWaiting(for: number) } else { run.task.cancel() }
     }
     progress.wake()
-    if due.values.contains(where: \.hasExpired) { warnOfStuckHandlers(now: now) }
+    for run in due.values where run.hasExpired { recordStuckHandler() }
   }
 
-  private func warnOfStuckHandlers(now: Instant) {
-    let count: Int? = state.withLock { state in
-      guard now >= state.nextWarningAt else { return nil }
-      state.nextWarningAt = now + Self.warningInterval
-      return state.open.count - state.runs.count
-    }
-    guard let count else { return }
-    sender.hub.log.write(
+  private func recordStuckHandler() {
+    let count = state.withLock { $0.open.count - $0.runs.count }
+    sender.hub.failures.record(
+      \.stuckHandlers,
+      of: topic,
       .warning,
       "a handler still runs after its caller's timeout",
       ["topic": topic, "count": "\(count)", "fix": "end the handler when its task is cancelled"]

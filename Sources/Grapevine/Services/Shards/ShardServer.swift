@@ -62,8 +62,10 @@ extension ShardServer {
         guard lock.isInUse || lock.isRenewing else { break }
         let next = delay.map { min($0 * 2, Self.retryDelays.upperBound) }
         failures.withLock { $0[lock.key] = ("\(error)", next ?? Self.retryDelays.lowerBound) }
-        node.log.write(
-          delay == nil ? .warning : .debug,
+        node.hub.failures.record(
+          \.failedLoads,
+          of: question.name,
+          .warning,
           "a shard failed to load: this node keeps trying",
           ["shard": lock.key, "reason": "\(error)"]
         )

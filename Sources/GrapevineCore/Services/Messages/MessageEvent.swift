@@ -33,6 +33,12 @@ package struct CallResponse: Sendable {
   /// The maximum size of an error description, in bytes.
   static var detailSizeLimit: Int { 512 }
 
+  package var isBusy: Bool { kind == .busy }
+  /// The description of the handler's error, if it has failed.
+  package var errorText: String? {
+    kind == .handlerFailed ? String(decoding: payload, as: UTF8.self) : nil
+  }
+
   package static var accepted: CallResponse { CallResponse(kind: .done) }
   package static var noListener: CallResponse { CallResponse(kind: .noListener) }
   package static var busy: CallResponse { CallResponse(kind: .busy) }
