@@ -285,6 +285,49 @@ import Testing
     }
   }
 
+  @Test(arguments: [false, true])
+  func `A caller's timeout leaves the memory equal to the storage`(isStuck: Bool) async throws {
+    let (stored, endCount, loadCount) = (Locked(0), Locked(0), Locked(0))
+    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+      cluster.run { node in
+        try await node.serve(single, drain: isStuck ? .seconds(1) : testTimeout) { _ in
+          loadCount.withLock { $0 += 1 }
+          return Locked(stored.withLock { $0 })
+        } answer: { memory, key, _ in
+          guard key == "add" else { return "\(memory.withLock { $0 })" }
+          defer { endCount.withLock { $0 += 1 } }
+          stored.withLock { $0 += 1 }
+          try await Task.sleep(for: isStuck ? testTimeout : .milliseconds(300))
+          memory.withLock { $0 += 1 }
+          return ""
+        }
+      }
+      while stored.withLock({ $0 }) == 0 {
+        _ = try await failure(cluster.nodes[0], "add", timeout: .milliseconds(100))
+      }
+      try await cluster.until(timeout: testTimeout) {
+        endCount.withLock { $0 } == stored.withLock { $0 }
+          && loadCount.withLock { $0 > 1 } == isStuck
+      }
+      #expect(try await ask(cluster.nodes[0], "read") == "\(stored.withLock { $0 })")
+    }
+  }
+
+  @Test func `An unload that asks its own shard is refused`() async throws {
+    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+      let (node, reason) = (cluster.nodes[0], Locked<String?>(nil))
+      try await node.serve(single, drain: .seconds(600)) { _ in
+        try node.announceLeaving()
+      } answer: { _, key, _ in
+        key
+      } unload: { _ in
+        let error = try? await failure(node, "k")
+        reason.withLock { $0 = error?.reason }
+      }
+      #expect(reason.withLock { $0 }?.contains("is being unloaded") == true)
+    }
+  }
+
   @Test func `A crashed test node unloads no shard`() async throws {
     let unloadCount = Locked(0)
     try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in

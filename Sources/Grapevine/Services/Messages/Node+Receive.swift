@@ -75,11 +75,22 @@ extension Node {
   }
 
   /// Routes the questions on `topic` to `handler`; cancelling the task cancels the running ones.
-  func startResponder(on topic: String, answerLimit: Int, _ handler: @escaping Responder.Handler)
+  func startResponder(
+    on topic: String,
+    answerLimit: Int,
+    overtime: Duration = .zero,
+    _ handler: @escaping Responder.Handler
+  )
     throws(NodeError) -> (Responder, Task<Void, Never>)
   {
     let inbox: Inbox<IncomingCall> = try makeInbox(for: topic)
-    let responder = Responder(topic: topic, inbox, answerLimit: answerLimit, sender: sender)
+    let responder = Responder(
+      topic: topic,
+      inbox,
+      answerLimit: answerLimit,
+      overtime: overtime,
+      sender: sender
+    )
     hub.messages.changeReceivers { $0.add(responder) }
     let task = Task { await responder.serve(handler) }
     hub.messages.addHandler(task, cancelsAtEnd: true)

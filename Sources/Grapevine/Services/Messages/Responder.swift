@@ -44,12 +44,21 @@ final class Responder: Sendable {
   let topic: String
   let inbox: Inbox<IncomingCall>
   private let answerLimit: Int
+  /// How long a handler may run after its caller's timeout before it is cancelled.
+  private let overtime: Duration
   private let sender: MessageSender
   private let state: Locked<State> = Locked(State())
   private let progress: Waiters = Waiters()
   private let timer: Waiters = Waiters()
 
-  init(topic: String, _ inbox: Inbox<IncomingCall>, answerLimit: Int, sender: MessageSender) {
+  init(
+    topic: String,
+    _ inbox: Inbox<IncomingCall>,
+    answerLimit: Int,
+    overtime: Duration,
+    sender: MessageSender
+  ) {
+    self.overtime = overtime
     self.topic = topic
     self.inbox = inbox
     self.answerLimit = answerLimit
@@ -118,7 +127,11 @@ extension Responder {
 
   func isAwaited(_ number: Int) -> Bool { state.withLock { $0.runs[number]?.hasExpired == false } }
 
-  func cancel(_ number: Int) { state.withLock { $0.runs[number]?.task }?.cancel() }
+  func cancel(_ number: Int) {
+    guard let run = state.withLock({ $0.runs[number] }) else { return }
+    run.task.cancel()
+    if run.hasExpired { stopWaiting(for: number) }
+  }
 
   func changeWaitCount(of number: Int, by difference: Int) {
     state.withLock { $0.change(number) { $0?.waitCount += difference } }
@@ -146,14 +159,15 @@ extension Responder {
       for number in due.keys {
         state.change(number) { run in
           run?.hasExpired = true
-          run?.dueAt = now + Self.stuckThreshold
+          run?.dueAt = now + max(overtime, Self.stuckThreshold)
         }
       }
       state.timerAt = max(state.runs.values.map(\.dueAt).min() ?? .never, now + Self.scanInterval)
       return due
     }
     for (number, run) in due {
-      if run.hasExpired { stopWaiting(for: number) } else { run.task.cancel() }
+      if run.hasExpired || overtime == .zero { run.task.cancel() }
+      if run.hasExpired { stopWaiting(for: number) }
     }
     progress.wake()
     for run in due.values where run.hasExpired { recordStuckHandler() }
@@ -166,7 +180,7 @@ extension Responder {
       of: topic,
       .warning,
       "a handler still runs after its caller's timeout",
-      ["topic": topic, "count": "\(count)", "fix": "end the handler when its task is cancelled"]
+      ["topic": topic, "count": "\(count)", "fix": "find out what the handler waits for"]
     )
   }
 }

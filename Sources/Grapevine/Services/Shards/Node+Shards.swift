@@ -22,8 +22,8 @@ extension Node {
   ///   - load: Returns the state of a shard that has arrived. The lock's key is the shard's name,
   ///     and its epoch is for fencing. If `load` throws, the node logs a warning and tries again.
   ///   - answer: Handles a request. Requests run concurrently, even for one key. A request is
-  ///     cancelled when its caller's timeout expires, when the shard's lock ends, or when it has
-  ///     delayed a move for seven eighths of `drain`.
+  ///     cancelled when it has outlasted its caller's timeout by `drain`, when the shard's lock
+  ///     ends, or when it delays a move for too long. The shard is then loaded again.
   ///   - unload: Called after a shard's last request. In a planned move, the node still holds the
   ///     lock. A node that was closed doesn't call it.
   /// - Throws: Any error from `store`, or `CancellationError`. Also ``NodeError`` with one of these

@@ -19,6 +19,8 @@ struct ShardCall {
   func run() async throws(NodeError) -> ClusterMessage {
     node.hub.messages.changeShardCallCount(by: 1)
     defer { node.hub.messages.changeShardCallCount(by: -1) }
+    ShardGate.unloading?.changeUnloadCallCount(by: 1)
+    defer { ShardGate.unloading?.changeUnloadCallCount(by: -1) }
     try node.hub.checkActive(node.name)
     let (ticket, turn) = node.keyWindows.add(request, on: topic)
     defer { node.keyWindows.remove(ticket) }

@@ -34,18 +34,34 @@ final class ShardGate: Sendable {
   private struct State {
     var requests: [Int: Request] = [:]
     var move: Move?
+    /// The keys whose requests were cancelled halfway; they wait for the next load.
+    var outdatedKeys: Set<NameKey> = []
+    /// The number of open requests that `unload` has made.
+    var unloadCallCount: Int = 0
   }
+
+  /// The gate of the shard that the current task unloads.
+  @TaskLocal static var unloading: ShardGate?
 
   private let lock: OwnershipLock
   private let state: Locked<State> = Locked(State())
 
   init(_ lock: OwnershipLock) { self.lock = lock }
 
+  var isUnloadAsking: Bool { state.withLock { $0.unloadCallCount > 0 } }
+
+  func changeUnloadCallCount(by difference: Int) {
+    state.withLock { $0.unloadCallCount += difference }
+  }
+
+  func markOutdated(_ key: NameKey) { state.withLock { _ = $0.outdatedKeys.insert(key) } }
+
   /// Begins a request, or returns false if it must wait; the lock's `changes` signal when to retry.
   func admit(_ question: OpenQuestion, in lane: ShardRequest.Lane) -> Bool {
     state.withLock { state in
       let now = MonotonicClock.now()
-      guard state.move?.admits(lane, now: now) != false else { return false }
+      guard state.move?.admits(lane, now: now) != false, !state.outdatedKeys.contains(lane.key)
+      else { return false }
       state.requests[question.number] = Request(lane: lane, question: question, startedAt: now)
       if let depth = state.move?.lowestDepth { state.move?.lowestDepth = min(depth, lane.depth) }
       return true
@@ -96,6 +112,7 @@ final class ShardGate: Sendable {
       let (now, start) = (MonotonicClock.now(), state.move?.startedAt ?? .zero)
       late = state.requests.values.filter { now >= min(deadline, $0.stuckAt) }
       for request in late { state.requests[request.question.number] = nil }
+      state.outdatedKeys.formUnion(late.map(\.lane.key))
       let running = Array(state.requests.values)
       state.move?.slowKeys = Set(running.filter { $0.startedAt < start }.map(\.lane.key))
       state.move?.lowestDepth = running.map(\.lane.depth).min() ?? .max

@@ -30,9 +30,10 @@ extension ShardRequest {
   /// The depth of the request that the current task is answering.
   @TaskLocal static var currentDepth: UInt8 = 0
 
-  /// The depth of a request that the current task makes.
+  /// The depth of a request that the current task makes; those of `unload` have the greatest.
   static var nextDepth: UInt8 {
-    OpenQuestion.current?.isAwaited == true ? min(currentDepth, .max - 1) + 1 : 0
+    guard ShardGate.unloading == nil else { return .max }
+    return OpenQuestion.current?.isAwaited == true ? min(currentDepth, .max - 1) + 1 : 0
   }
 
   init?(_ bytes: [UInt8]) {

@@ -23,7 +23,11 @@ struct ShardServer<Request: Sendable, Answer: Sendable, Shard: Sendable>: Sendab
   func run(shards: [String]) async throws {
     let limit = node.watcherQueueLimit
     let shares = Locked(RequestShares(limit: limit, byteLimit: node.watcherQueueByteLimit))
-    let (responder, _) = try node.startResponder(on: question.name, answerLimit: limit) {
+    let (responder, _) = try node.startResponder(
+      on: question.name,
+      answerLimit: limit,
+      overtime: max(drain, Responder.stuckThreshold)
+    ) {
       await respond(to: $0, shares)
     }
     defer { node.hub.messages.changeReceivers { $0.remove(responder) } }
@@ -43,7 +47,8 @@ extension ShardServer {
     await Task {
       await gate.close(drain: drain, on: node.loop)
       // Closing a node stands for a crash, which gives no chance to save.
-      if !node.hub.isClosed { await unload(shard) }
+      guard !node.hub.isClosed else { return }
+      await ShardGate.$unloading.withValue(gate) { await unload(shard) }
     }.value
     // Release the shard after unlocking, since its deinitializer can take any time.
     withExtendedLifetime(shard) { loaded.withLock { $0[lock.ticket] = nil } }
@@ -111,6 +116,9 @@ extension ShardServer {
     _ open: OpenQuestion,
     under lock: OwnershipLock
   ) async -> CallResponse {
+    if lane.depth == .max, loaded.withLock({ $0[lock.ticket] })?.gate.isUnloadAsking == true {
+      return refusal("\(lock.key) is being unloaded, and may be waiting for this request")
+    }
     guard let (shard, gate) = await waitForAdmission(of: open, in: lane, under: lock) else {
       guard lock.isHeld else { return .noListener }
       guard lock.isInUse else { return refusal("\(lock.key) is still moving") }
@@ -124,6 +132,11 @@ extension ShardServer {
       response = .answer(ShardReply.answer(bytes).bytes)
     } catch {
       response = .failure(error)
+    }
+    if Task.isCancelled {
+      // The handler may have changed the storage, but not the memory.
+      gate.markOutdated(lane.key)
+      lock.renew()
     }
     guard gate.end(open) else {
       let reason = "the lock or its drain period ended during the request"
