@@ -37,6 +37,8 @@ public final class Node: Sendable {
   let peerPublisher = PeerPublisher()
   let ringCache = RingDirectoryCache()
   let joinedRings: Locked<ObjectList<LockRing>> = Locked(ObjectList())
+  /// The rings of the sharded services, also while they wait for the seeds.
+  let services: Locked<ObjectList<LockRing>> = Locked(ObjectList())
   let keyWindows: KeyWindows
   package let loop: Loop
   let log: NodeLog

@@ -75,7 +75,7 @@
     }
   }
 
-  extension EtcdLockStore: LockStore {
+  extension EtcdLockStore: LockStore, RetryingLockStore {
     /// Waits until no other caller holds `key` and acquires it, retrying through etcd outages.
     ///
     /// - Returns: A fencing number, higher than all earlier ones for this key.

@@ -6,6 +6,9 @@ struct Announcer: Sendable {
     didSet { if header != oldValue { (isPending, needsFull) = (true, true) } }
   }
 
+  /// Whether the node has yet to see the members that are ahead of it in the line for free keys.
+  var needsPlace: Bool = true
+
   private let ringName: String
   private let sizeLimit: Int
   private var states: [LockID: ListedLock.State] = [:]

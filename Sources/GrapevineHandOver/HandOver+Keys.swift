@@ -38,6 +38,7 @@ extension HandOver {
   /// Advances a key's state as far as possible, and returns the state to announce for it.
   private mutating func evaluate(_ entry: inout KeyEntry, _ alarm: inout Alarm) -> ListedLock.State
   {
+    checkLoad(&entry, &alarm)
     if entry.isInUse, mustHandOver(&entry, &alarm) { drain(&entry, atMost: timing.drain) }
     if case .draining(_, _, _, let deadline) = entry.stage,
       entry.workCount ?? 0 == 0 || alarm.hasPassed(deadline)
@@ -51,7 +52,13 @@ extension HandOver {
       (entry.isRecentlyStopped, entry.waitingSince) = (false, nil)
     }
     let wantsLock = phase != .ended && entry.isWanted && shouldAcquire(&entry, &alarm)
+    let isResting =
+      entry.serverCount > 0 && !entry.isAwaited
+      && !alarm.hasPassed(max(entry.rest.declinesUntil, intake.pausedUntil))
     switch entry.stage {
+    case .idle where wantsLock && isResting:
+      // A key that comes back although this node has declined it has no other taker.
+      if view.isDeclinedHere(entry.key), alarm.hasPassed(entry.rest.retryAt) { acquire(&entry) }
     case .idle where wantsLock: acquire(&entry)
     case .acquiring(let ticket, _) where !wantsLock:
       entry.stage = .idle
@@ -60,14 +67,19 @@ extension HandOver {
     case .idle, .acquiring, .held, .draining: break
     }
     let declines = (isStuck && !entry.isAwaited) || (entry.isRecentlyStopped && !isWithdrawn)
-    return declines ? .declined : .unlisted
+    return declines || isResting ? .declined : .unlisted
   }
 
   private mutating func acquire(_ entry: inout KeyEntry) {
     guard counts.acquiring < Self.acquisitionLimit else {
-      if !entry.isInBacklog { backlog.append(entry.key.lock) }
-      entry.isInBacklog = true
-      return
+      if !entry.isInBacklog.acquisitions { backlog.acquisitions.append(entry.key.lock) }
+      return entry.isInBacklog.acquisitions = true
+    }
+    if now.since(intake.loadedAt ?? .zero) > timing.takeoverTimeout { intake.restart() }
+    // A key without a holder serves nobody, so it gains nothing from waiting.
+    guard !view.rules.loadsKeys || hasRoomToLoad || view.otherHolder(of: entry.key) == nil else {
+      if !entry.isInBacklog.loads { backlog.loads.append(entry.key.lock) }
+      return entry.isInBacklog.loads = true
     }
     entry.acquiringSince = now
     lastTicketNumber += 1
@@ -98,7 +110,11 @@ extension HandOver {
       entry.waitingSince = nil
       return false
     }
-    return hasWaited(timing.takeoverTimeout, &entry, &alarm)
+    guard hasWaited(timing.takeoverTimeout, &entry, &alarm) else { return false }
+    // A member that takes its keys one by one gets a drain period more.
+    guard view.rules.loadsKeys, let gainAt = view.lastBulkGain(of: designated) else { return true }
+    return alarm.hasPassed(gainAt.advanced(by: timing.takeoverTimeout))
+      || hasWaited(timing.takeoverTimeout + timing.drain, &entry, &alarm)
   }
 
   /// Returns whether this node should acquire a key.
@@ -196,6 +212,6 @@ extension HandOver {
       if case .draining(_, _, let since, _) = entry.stage { cancelledAt = since }
       entry.stragglers.append(.init(ticket: ticket, count: count, cancelledAt: cancelledAt))
     }
-    (entry.stage, entry.workCount, entry.waitingSince) = (.idle, nil, nil)
+    (entry.stage, entry.workCount, entry.waitingSince, entry.load) = (.idle, nil, nil, nil)
   }
 }

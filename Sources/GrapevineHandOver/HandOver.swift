@@ -11,8 +11,9 @@ package struct HandOver: Sendable {
   var entries: [LockID: KeyEntry] = [:]
   var counts = KeyCounts()
   var timers = Heap<LockTimer>()
-  /// The keys that wait for the number of concurrent acquisitions to drop below the limit.
-  var backlog = Queue<LockID>()
+  /// The keys that wait for fewer concurrent acquisitions, and those that wait for fewer loads.
+  var backlog: (acquisitions: Queue<LockID>, loads: Queue<LockID>) = (Queue(), Queue())
+  var intake: Intake = Intake()
   var announcer: Announcer
   var actions = Queue<HandOverAction>()
   var lastTicketNumber: UInt64 = 0
@@ -30,8 +31,6 @@ package struct HandOver: Sendable {
   private var hasStopped = false
   /// Whether the node accepts no more keys.
   var isWithdrawn: Bool { announcer.header.isWithdrawn }
-  /// Whether the node has yet to see the members that are ahead of it in the line for free keys.
-  private var needsPlace: Bool = true
 
   package init(
     rules: RingRules,
@@ -64,12 +63,19 @@ struct KeyCounts: Sendable {
   private(set) var inDemand = 0
   private(set) var stopped = 0
   private(set) var acquiring = 0
+  /// The held keys that aren't loaded.
+  private(set) var loading: Int = 0
+  /// Those of them whose load has failed.
+  private(set) var failing: Int = 0
 
   mutating func add(_ entry: borrowing KeyEntry, _ factor: Int) {
     if entry.hasLock { held += factor }
     if entry.isInDemand { inDemand += factor }
     if entry.isRecentlyStopped { stopped += factor }
     if entry.acquiringSince != nil { acquiring += factor }
+    guard let load = entry.load else { return }
+    loading += factor
+    if load.hasFailed { failing += factor }
   }
 }
 
@@ -247,6 +253,8 @@ extension HandOver {
     change(ticket, now: now) { entry, ring in
       entry.stage = .held(ticket, epoch: epoch)
       (entry.isAwaited, entry.hasHadHolder, entry.waitingSince) = (false, true, nil)
+      entry.load = ring.makeLoad()
+      if entry.load == nil { ring.intake.recordSuccess() }
       ring.actions.append(.grant(ticket, key: key, epoch: epoch))
     }
   }
@@ -316,7 +324,7 @@ extension HandOver {
   }
 
   /// Modifies a key's entry, unless the ticket is stale.
-  private mutating func change(
+  mutating func change(
     _ ticket: LockTicket,
     now: Instant,
     _ body: (inout KeyEntry, inout Self) -> Void
@@ -332,13 +340,17 @@ extension HandOver {
 
   /// Starts backlogged acquisitions and updates the announcement header, after any input.
   private mutating func finishInput() {
-    while counts.acquiring < Self.acquisitionLimit, let lock = backlog.next() {
-      change(lock) { entry, _ in entry.isInBacklog = false }
+    if intake.takePauseChange() { evaluateAll() }
+    while counts.acquiring < Self.acquisitionLimit, let lock = backlog.acquisitions.next() {
+      change(lock) { entry, _ in entry.isInBacklog.acquisitions = false }
+    }
+    while hasRoomToLoad, let lock = backlog.loads.next() {
+      change(lock) { entry, _ in entry.isInBacklog.loads = false }
     }
     // A node that has stopped serving entirely announces that once, instead of declining each key.
     if isWithdrawn != (phase != .active || (hasStopped && counts.inDemand == 0)) {
       announcer.header.isWithdrawn.toggle()
-      needsPlace = true
+      announcer.needsPlace = true
       if counts.stopped > 0 { evaluateAll() }
     }
     let canGrant = readyAt <= now
@@ -347,10 +359,11 @@ extension HandOver {
       evaluateAll()
     }
     var header = announcer.header
-    if needsPlace, view.rules.evenKeyCount > 0 {
+    if announcer.needsPlace, view.rules.evenKeyCount > 0 {
       header.place = view.lastPlace
-      needsPlace = counts.held == 0 && view.members.allSatisfy(\.isSelf)
+      announcer.needsPlace = counts.held == 0 && view.members.allSatisfy(\.isSelf)
     }
+    if intake.loadedAt != nil { header.loadSeconds = intake.longestLoad / .seconds(1) + 1 }
     header.isReady =
       canGrant && !isWithdrawn && (view.dialect.permitsDeclining || announcer.declinedCount == 0)
     announcer.header = header

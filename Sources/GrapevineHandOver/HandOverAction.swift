@@ -23,6 +23,7 @@ package enum HandOverAction: Sendable {
   case reportStop(LockID)
   /// Report that work under an ended lock has outlasted the drain period.
   case reportOverrun(LockTicket, key: String)
+  case reportStuckLoad(key: String)
   case announce(RingValue)
 }
 
@@ -56,8 +57,8 @@ package struct HandOverTiming: Sendable {
   }
 
   /// Returns how long a leaving member can keep a key whose cancelled work takes `time`.
-  package func limit(forWorkOf time: Duration) -> Duration {
-    Duration(takeoverTimeout + gossipInterval + TimeAmount(time))
+  package func limit(forWorkOf time: Duration, loadsKeys: Bool = false) -> Duration {
+    Duration(takeoverTimeout + gossipInterval + TimeAmount(time) + (loadsKeys ? drain : .zero))
   }
 
   /// How long cancelled work may run before it is reported as an overrun.

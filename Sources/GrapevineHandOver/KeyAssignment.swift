@@ -53,6 +53,8 @@ struct KeyAssignment: Sendable {
 
   func includes(_ member: Int) -> Bool { weights[member] > 0 }
 
+  func hasEvenKeys(_ member: Int) -> Bool { evenOwners.contains(member) }
+
   func owner(of lock: LockID, at shardKey: () -> ShardKey, _ directory: RingDirectory) -> Int? {
     if let key = evenKeys.indexes[lock], let owner = evenOwners[key] { return owner }
     return sharder.owner(of: shardKey()).flatMap { directory.index(of: $0) }

@@ -20,6 +20,14 @@ struct KeyEntry: Sendable {
     var isLost: Bool = false
   }
 
+  /// The loading of a held key.
+  struct Load: Sendable {
+    let startedAt: Instant
+    let timeLimit: TimeAmount
+    var hasFailed: Bool = false
+    var isReported: Bool = false
+  }
+
   let key: RingKey
   var stage = Stage.idle
   /// Whether a caller is waiting for the lock.
@@ -40,7 +48,11 @@ struct KeyEntry: Sendable {
   /// When the current acquisition started, or nil if it doesn't count against the acquisition
   /// limit.
   var acquiringSince: Instant?
-  var isInBacklog = false
+  var isInBacklog: (acquisitions: Bool, loads: Bool) = (false, false)
+  /// The load under the current lock, until it succeeds.
+  var load: Load?
+  /// After a failure: until when the node declines the key, and when it may ask its store again.
+  var rest: (declinesUntil: Instant, retryAt: Instant) = (.zero, .zero)
   /// The time of the earliest timer for this key.
   var timerAt = Instant.never
 

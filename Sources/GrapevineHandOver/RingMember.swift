@@ -22,6 +22,7 @@ package struct RingMember: Hashable, Sendable {
   }
 
   var place: UInt64 { header?.place ?? 0 }
+  var longestLoad: TimeAmount { .seconds(header?.loadSeconds ?? 0) }
 
   /// Returns the member as a peer, with its own role and weight.
   package func peer<Peer: RingPeer>() -> Peer { weighted(hasRoles: true).peer() }

@@ -16,6 +16,8 @@ package struct RingRules: Sendable {
   let fingerprint: UInt64
   /// The most members that the ring ever has, or nil if locks need no majority.
   package let majorityOf: Int?
+  /// Whether the work on a key begins with a load, and reports its outcome.
+  package var loadsKeys: Bool = false
 
   package init<Peer: RingPeer>(
     prefix: String,

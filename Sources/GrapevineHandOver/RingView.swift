@@ -72,8 +72,8 @@ extension RingView {
     }
     // The changes are grouped by member.
     let gains = changes.filter { $0.after == .held }.map(\.member)
-    for (first, last) in zip(gains, gains.dropFirst(Self.bulkGainThreshold - 1)) where first == last
-    {
+    let threshold = rules.loadsKeys ? 1 : Self.bulkGainThreshold
+    for (first, last) in zip(gains, gains.dropFirst(threshold - 1)) where first == last {
       bulkGainTimes[first] = now
     }
   }
@@ -85,6 +85,7 @@ extension RingView {
   private var ringWideFlags: [Bool] {
     [dialect.isExtended, allHavePlacements, allListsAreComplete, hasAvailableParticipant]
       + members.map(\.isLeaving)
+      + (rules.loadsKeys ? isAvailable + members.map { $0.longestLoad > .zero } : [])
   }
 
   private var allHavePlacements: Bool { members.allSatisfy { $0.header?.rules ?? 0 != 0 } }
@@ -236,6 +237,22 @@ extension RingView {
       !Mutation.lockWaitsForOwner.isEnabled
     else { return false }
     return designated.map { directory.state(of: key.lock, at: $0) != .queued } ?? true
+  }
+
+  /// The longest load that any member has announced.
+  var longestLoad: TimeAmount { members.map(\.longestLoad).max() ?? .zero }
+
+  /// Whether this node owns any evenly distributed key, or doesn't know yet.
+  var ownsEvenKeys: Bool { !usesPlacement || ownIndex.map(owners.hasEvenKeys) != false }
+
+  func isDeclinedHere(_ key: RingKey) -> Bool { ownIndex.map { declines(key, $0) } ?? false }
+
+  /// Returns whether another member would take a key; if `isProven`, one that has loaded a key.
+  func hasOtherTaker(of key: RingKey, isProven: Bool) -> Bool {
+    members.indices.contains { index in
+      index != ownIndex && isAvailable[index] && owners.includes(index) && !declines(key, index)
+        && (!isProven || members[index].longestLoad > .zero)
+    }
   }
 
   /// Returns when a member last announced many newly held keys in one update.

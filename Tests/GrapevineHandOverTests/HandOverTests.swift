@@ -76,7 +76,7 @@ private struct LoneMember {
       switch value {
       case .announcement(let bytes), .changes(let bytes): announcedSizes.append(bytes.count)
       }
-    case .cancelAcquisition, .drain, .revoke, .reportStop: break
+    case .cancelAcquisition, .drain, .revoke, .reportStop, .reportStuckLoad: break
     }
   }
 }

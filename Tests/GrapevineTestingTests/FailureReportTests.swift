@@ -24,6 +24,51 @@ import Testing
     }
   }
 
+  @Test func `A server that can't load isn't ready, and fails no request`() async throws {
+    let (who, isBroken) = (ClusterQuestion<Void, String>("who").sharded(into: 4), Locked(true))
+    let configure: @Sendable (inout Node.Configuration) -> Void = {
+      warnings.configure(&$0)
+      $0.statusPage = .embedded
+    }
+    try await withTestCluster(size: 1, configure: configure) { cluster in
+      cluster.run { node in
+        try await node.serve(who) { _ in
+          if node.name == "new", isBroken.withLock({ $0 }) { throw JoinFailure.busy }
+        } answer: { _, _, _ in
+          node.name
+        }
+      }
+      let new = try await cluster.add(named: "new")
+      try await cluster.until(timeout: testTimeout) { warnings.count(of: "a shard failed") > 0 }
+      for key in 0..<20 {
+        #expect(try await new.ask(who, (), key: "\(key)", timeout: testTimeout) == "node-1")
+      }
+      #expect(cluster.nodes.map { $0.statusPageResponse(for: "/ready").status } == [200, 503])
+      isBroken.withLock { $0 = false }
+      try await cluster.until(timeout: testTimeout) {
+        new.statusPageResponse(for: "/ready").status == 200
+      }
+    }
+  }
+
+  @Test func `A candidate asks its store again after an error`() async throws {
+    struct Store: LockStore {
+      let hasFailed: Locked<Bool> = Locked(false)
+
+      func acquire(_ key: String, onLoss: @escaping @Sendable () -> Void) throws -> UInt64 {
+        guard hasFailed.withLock({ exchange(&$0, with: true) }) else { throw JoinFailure.busy }
+        return 7
+      }
+
+      func release(_ key: String, epoch: UInt64) {}
+    }
+    try await withTestCluster(size: 1, configure: warnings.configure) { cluster in
+      try await cluster.nodes[0].lead("cron", store: Store()) { #expect($0.epoch == 7) }
+      #expect(cluster.nodes[0].metrics.failures?.failedAcquisitions == 1)
+      try await cluster.until(timeout: testTimeout) { warnings.count(of: "the lock store") == 1 }
+    }
+  }
+
   @Test func `The log reports a watcher while it blocks`() async throws {
     let isFree = Locked(false)
     try await withTestCluster(size: 2, configure: warnings.configure) { cluster in

@@ -82,6 +82,11 @@ extension Engine {
     )
   }
 
+  /// Returns the name of a majority ring in which this node is too new to vote.
+  package func firstRingWithoutVote(now: Instant) -> String? {
+    locks.rings.first { now < $0.lease?.voter.votesFrom ?? .zero }?.terms.name
+  }
+
   /// Declines the lost locks that the user still lists as held, since its threads must be blocked.
   mutating func auditAnnouncements() {
     for index in locks.rings.indices where locks.rings[index].auditAt <= node.clock {

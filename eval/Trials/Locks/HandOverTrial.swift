@@ -73,13 +73,15 @@ package final class HandOverTrial {
     sharesEvenly = hasPlacement && random.chance(3, outOf: 4)
     drain = hasPlacement ? .milliseconds(200 + random.below(4_000)) : nil
     let sharder = try HashRing<WeightedMember>(tokensPerNode: 16)
-    rules = try RingRules(
+    var rules = try RingRules(
       prefix: "trial",
       fallback: sharder,
       placement: hasPlacement ? sharder : nil,
       evenKeys: sharesEvenly ? names : [],
       majorityOf: usesMajority ? [2, 3, 3, 3, 4, 5][random.index(6)] : nil
     )
+    rules.loadsKeys = sharesEvenly && keyCount > 1 && seed.isMultiple(of: 2)
+    self.rules = rules
     suspicionGraces = [[2], [2], [2], [10], [6, 10], [2, 10, 10, 10]][random.index(6)]
     hasSlowWork = random.chance(1, outOf: 2)
     var loadRandom = Xoshiro256(seed: seed ^ 0x4C6F_6164_00)
@@ -105,6 +107,7 @@ package final class HandOverTrial {
       try runEpisode()
       report.episodes += 1
     }
+    if rules.loadsKeys { try runBadStorage() }
     report.fingerprint = simulation.completeFingerprint()
     return report
   }

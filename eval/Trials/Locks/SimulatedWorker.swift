@@ -18,6 +18,16 @@ final class SimulatedWorker {
     /// Whether the work ignores cancellation until `finishStuckWork()` is called.
     var isStuck = false
     var isOverrunReported = false
+    var isLoaded: Bool = false
+  }
+
+  /// How the worker's loads behave.
+  enum Storage: Equatable {
+    case quick
+    /// It loads one key at a time.
+    case slow(Duration)
+    case failing
+    case hanging
   }
 
   let node: Int
@@ -43,6 +53,8 @@ final class SimulatedWorker {
   var isBlocked: Bool = false {
     didSet { runSteps() }
   }
+  var storage: Storage = .quick
+  private var storageFreeAt: Instant = .zero
   private var driftEndsAt: Instant = .zero
 
   init(node: Int, in trial: HandOverTrial) {
@@ -58,6 +70,7 @@ final class SimulatedWorker {
 
   var isInRing: Bool { handOver != nil }
   var isLeaving: Bool { simulation.read(node) { $0.localSummary(now: $1).isLeaving } }
+  var canServe: Bool { handOver?.canServe == true }
   var lockCount: Int { work.count(where: \.hasLock) }
 }
 
@@ -224,6 +237,8 @@ extension SimulatedWorker {
       guard handOver?.beginWork(ticket) == true else { return }
       work.append(Work(ticket: ticket, epoch: epoch))
       trial.checks.workStarted(on: ticket.lock, by: self)
+      if trial.rules.loadsKeys { load(ticket) }
+    case .reportStuckLoad: break
     case .drain(let ticket): cancelWork(ticket)
     case .release(let ticket, _, _):
       endLock(ticket)
@@ -242,6 +257,23 @@ extension SimulatedWorker {
     case .announce(let value):
       simulation.mutate(node) { $0.announce(value, in: HandOverTrial.scope, now: $1) }
       needsPeerUpdate = true
+    }
+  }
+
+  private func load(_ ticket: LockTicket, isRetry: Bool = false) {
+    var time: Duration = isRetry ? .milliseconds(500) : trial.randomStepTime()
+    if case .slow(let length) = storage {
+      storageFreeAt = max(storageFreeAt, simulation.now) + length
+      time = Duration(storageFreeAt.since(simulation.now))
+    }
+    schedule(after: time) { [self, entryCount] in
+      guard self.entryCount == entryCount,
+        let index = work.firstIndex(where: { $0.ticket == ticket && $0.cancelledAt == nil })
+      else { return }
+      if storage == .failing { handOver?.handleFailure(ticket, now: now) }
+      guard storage != .failing, storage != .hanging else { return load(ticket, isRetry: true) }
+      work[index].isLoaded = true
+      handOver?.handleLoaded(ticket, now: now)
     }
   }
 
@@ -287,6 +319,7 @@ extension HandOverAction {
     case .revoke(let ticket): "stops work on lock \(ticket.lock.rawValue)"
     case .reportStop(let lock): "has stopped work on lock \(lock.rawValue)"
     case .reportOverrun(_, let key): "still works on \(key) after the drain period"
+    case .reportStuckLoad(let key): "still loads \(key)"
     case .announce(.announcement(let value)): "announces \(value.count) bytes"
     case .announce(.changes(let value)): "announces \(value.count) bytes of changes"
     }

@@ -56,6 +56,12 @@ struct StatusRoutes: Sendable {
     guard node.status == .active else { return "the node has left or stopped" }
     guard !node.localMember.isLeaving else { return "the node is about to leave" }
     guard node.seedRefresher.firstContact.isOver else { return "the node is still joining" }
+    if let ring = node.runtime.inspectEngine({ $0.firstRingWithoutVote(now: $1) }) {
+      return "the node doesn't vote in “\(ring)” yet"
+    }
+    if let ring = node.services.withLock({ Array($0) }).first(where: { !$0.canServe }) {
+      return "no shard of “\(ring.prefix)” is loaded"
+    }
     return isReady?(node) ?? true ? nil : "the program's condition doesn't hold"
   }
 

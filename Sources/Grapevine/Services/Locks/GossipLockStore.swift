@@ -1,7 +1,7 @@
 import GrapevineCore
 
 /// The default lock store, which grants a lock once the live members have agreed.
-final class GossipLockStore: LockStore {
+final class GossipLockStore: RetryingLockStore {
   private let prefix: String
   private let ring: RingID
   private let name: String

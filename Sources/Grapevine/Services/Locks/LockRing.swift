@@ -43,7 +43,7 @@ public final class LockRing: Sendable {
     self.terms = terms
     lockGrace = settings.lockGrace
     let timing = HandOverTiming(drain: drain, settings)
-    handOverLimit = timing.limit(forWorkOf: drain ?? Departure.timeout)
+    handOverLimit = timing.limit(forWorkOf: drain ?? Departure.timeout, loadsKeys: rules.loadsKeys)
     joinedRings = node.joinedRings
     let handOver = HandOver(
       rules: rules,
@@ -133,6 +133,15 @@ extension LockRing {
   /// announces additional held keys as long as they fit in that limit, at 8 bytes each.
   public static var listedKeyLimit: Int { RingAnnouncement.lockLimit }
 
+  /// Whether this node does its part in a sharded service.
+  var canServe: Bool {
+    read { ring in
+      // The next servers may start only once this one is ready, and a majority needs them.
+      let count = ring.view.members.count
+      return ring.canServe || count > 0 && count <= (ring.view.rules.majorityOf ?? 0) / 2
+    }
+  }
+
   /// Updates the `HandOver` state with the latest members, and then passes that state to `body`.
   private func read<Result>(_ body: (inout HandOver) -> Result) -> Result {
     refreshMembers()
@@ -199,7 +208,7 @@ extension LockRing {
   /// The node also acquires any of `keys` that another member owns but doesn't request.
   ///
   /// - Throws: The first error from `body` that isn't ignored, any error that ``lock(_:timeout:)``
-  ///   throws, or `CancellationError`.
+  ///   throws, or `CancellationError`. Errors from a store of your own are logged and retried.
   public func serve(
     _ keys: [String],
     _ body: @escaping @Sendable (OwnershipLock) async throws -> Void

@@ -43,6 +43,9 @@ public protocol LockStore: Sendable {
   var canGrant: Bool { get }
 }
 
+/// A store that retries by itself, so that its errors are final.
+package protocol RetryingLockStore: LockStore {}
+
 extension LockStore {
   /// Calls `onQueued`, and then ``acquire(_:onLoss:)``.
   public func acquire(

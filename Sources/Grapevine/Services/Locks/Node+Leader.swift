@@ -29,7 +29,7 @@ extension Node {
   ///   - store: The store that grants the lock, or nil to ask the live members. All candidates must
   ///     use the same kind of store.
   ///   - body: The leader's work.
-  /// - Throws: Any error from `body` or `store`, or `CancellationError`. Also ``NodeError`` with
+  /// - Throws: Any error from `body` or etcd, or `CancellationError`. Also ``NodeError`` with
   ///   one of these codes:
   ///   - `invalidChange` if the node is already a candidate in this election, if it is already in
   ///     ``lockRingLimit`` rings, if `drain` is negative, or if `majorityOf` is out of range or is

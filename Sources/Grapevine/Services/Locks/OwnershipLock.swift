@@ -199,6 +199,10 @@ extension OwnershipLock {
     driver.update { $0.release(ticket, now: $1) }
   }
 
+  func reportLoaded() { driver.update { $0.handleLoaded(ticket, now: $1) } }
+
+  func reportFailedLoad() { driver.update { $0.handleFailure(ticket, now: $1) } }
+
   func abandonWork() {
     for work in state.withLock({ Array($0.work.values) }) { work.abandon() }
   }

@@ -257,6 +257,7 @@ extension RingDriver {
     case .reportOverrun(let ticket, let key):
       state.effects.append { [log] in log.recordOverrun(of: key) }
       if let lock = state.endedLocksWithWork[ticket] { state.effects.append(lock.abandonWork) }
+    case .reportStuckLoad(let key): state.effects.append { [log] in log.recordStuckLoad(of: key) }
     case .announce(let value): state.effects.append { [announce] in announce(value) }
     }
   }
@@ -300,6 +301,10 @@ extension RingDriver {
       case .failure(let error) where state.handOver.isCurrent(ticket):
         Self.resumeWaiters(ticket.lock, .failure(error), &state)
         state.handOver.setAwaited(false, for: state.handOver.view.rules.key(key), now: now)
+        guard store is any RetryingLockStore else {
+          state.effects.append { [log] in log.recordStoreError(error, of: key) }
+          return state.handOver.handleFailure(ticket, now: now)
+        }
         for server in state.serversByLock[ticket.lock] ?? [] {
           Self.finish(server, .failure(error), &state, now)
         }

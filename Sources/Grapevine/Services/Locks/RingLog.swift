@@ -19,6 +19,26 @@ final class RingLog: Sendable {
 
   func recordOverrun(of key: String) { hub.recordDrainOverrun(ring: ring, key: key, drain: drain) }
 
+  func recordStuckLoad(of key: String) {
+    hub.failures.record(
+      \.stuckLoads,
+      of: ring,
+      .warning,
+      "a shard is still loading",
+      ["shard": key, "fix": "find out what `load` waits for"]
+    )
+  }
+
+  func recordStoreError(_ error: any Error, of key: String) {
+    hub.failures.record(
+      \.failedAcquisitions,
+      of: ring,
+      .warning,
+      "the lock store failed",
+      ["ring": ring, "key": key, "reason": "\(error)"]
+    )
+  }
+
   func recordIgnoredEpoch(_ epoch: UInt64, of key: String) {
     let fix = "pass renew(above:) an epoch that a lock has had"
     hub.log.write(

@@ -20,13 +20,14 @@ extension Node {
   ///   - drain: The maximum time that a move waits for a shard's requests and for `unload`.
   ///   - store: The store that grants the locks, or nil to ask the live members.
   ///   - load: Returns the state of a shard that has arrived. The lock's key is the shard's name,
-  ///     and its epoch is for fencing. If `load` throws, the node logs a warning and tries again.
+  ///     and its epoch is for fencing. If `load` throws, the shard goes to another server, and
+  ///     this node tries again later.
   ///   - answer: Handles a request. Requests run concurrently, even for one key. A request is
   ///     cancelled when it has outlasted its caller's timeout by `drain`, when the shard's lock
   ///     ends, or when it delays a move for too long. The shard is then loaded again.
   ///   - unload: Called after a shard's last request. In a planned move, the node still holds the
   ///     lock. A node that was closed doesn't call it.
-  /// - Throws: Any error from `store`, or `CancellationError`. Also ``NodeError`` with one of these
+  /// - Throws: An error from etcd, or `CancellationError`. Also ``NodeError`` with one of these
   ///   codes:
   ///   - `invalidChange` if the number of shards is out of range or differs from that of another
   ///     server, and in the same cases as ``lead(_:majorityOf:drain:store:_:)``.
@@ -46,8 +47,12 @@ extension Node {
     try question.validate()
     try Self.check(drain: drain)
     let shards = (0..<question.shardCount).map(question.shardName)
-    let rules = try RingRules(prefix: question.name, sharing: shards, majorityOf: majorityOf)
+    var rules = try RingRules(prefix: question.name, sharing: shards, majorityOf: majorityOf)
+    rules.loadsKeys = true
     try checkCapacity(for: rules)
+    let ring = try LockRing(node: self, rules: rules, drain: drain, store: store)
+    services.withLock { $0.append(ring) }
+    defer { services.withLock { $0.remove(ring) } }
     try await waitForSeeds()
     let others = runtime.inspectEngine { $0.snapshot(of: LockScope(prefix: rules.prefix), now: $1) }
     if let member = rules.firstDissenter(in: others) {
@@ -58,7 +63,7 @@ extension Node {
           + "stop all its servers before you change the number"
       )
     }
-    try await LockRing(node: self, rules: rules, drain: drain, store: store).run { ring in
+    try await ring.run { ring in
       try await ShardServer(
         question: question,
         node: self,

@@ -43,6 +43,7 @@ extension ShardServer {
     let gate = ShardGate(lock)
     loaded.withLock { $0[lock.ticket] = (shard, gate) }
     lock.changes.wake()
+    lock.reportLoaded()
     await lock.waitUntilLost()
     await Task {
       await gate.close(drain: drain, on: node.loop)
@@ -74,6 +75,7 @@ extension ShardServer {
           "a shard failed to load: this node keeps trying",
           ["shard": lock.key, "reason": "\(error)"]
         )
+        lock.reportFailedLoad()
       }
     }
     if !lock.isRenewing { failures.withLock { $0[lock.key] = nil } }

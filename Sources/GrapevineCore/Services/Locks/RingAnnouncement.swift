@@ -39,6 +39,8 @@ package struct RingAnnouncement: Hashable, Sendable {
     package var isTruncated = false
     /// The member's place in the line for free keys, starting at 1; zero if it announces none.
     package var place: UInt64 = 0
+    /// The seconds that the member's longest load has taken, rounded up; zero if it has had none.
+    package var loadSeconds: UInt64 = 0
 
     package init(rules: UInt64, isReady: Bool) {
       self.rules = rules
@@ -106,7 +108,8 @@ extension RingAnnouncement {
     Self.write(&held, atMost: remaining, to: &value)
     if !held.isEmpty || header.isTruncated { value[flags] |= Self.truncatedFlag }
     var place: [UInt8] = []
-    if header.place > 0 { place.appendVarint(header.place) }
+    if header.place > 0 || header.loadSeconds > 0 { place.appendVarint(header.place) }
+    if header.loadSeconds > 0 { place.appendVarint(header.loadSeconds) }
     let room = min(sizeLimit - value.count - place.count - 1, Int(UInt8.max))
     if let name = name?.utf8, name.count <= room {
       return value + [UInt8(name.count)] + name + place
@@ -172,6 +175,7 @@ extension RingAnnouncement {
     let bytes = (0..<size).compactMap { _ in try? reader.byte(value.span) }
     if bytes.count == size { name = String(validating: bytes, as: UTF8.self) }
     header.place = (try? reader.varint(value.span)) ?? 0
+    header.loadSeconds = (try? reader.varint(value.span)) ?? 0
   }
 
   /// Reads ``Header/usesMajority`` without decoding the lists.

@@ -21,12 +21,20 @@ struct RingAnnouncementTests {
     #expect(RingAnnouncement(value + [9]) == announcement)
   }
 
+  @Test func `the time of the longest load follows the place`() {
+    var loaded = announcement([.held])
+    let plain = loaded.encoded(sizeLimit: 100)
+    (loaded.name, loaded.header.place, loaded.header.loadSeconds) = ("r", 3, 9)
+    #expect(loaded.encoded(sizeLimit: 100) == plain + [1, 0x72, 3, 9])
+    #expect(RingAnnouncement(plain + [1, 0x72, 3, 9]) == loaded)
+  }
+
   @Test func `the ring's name is appended if it fits`() {
     let plain = announcement([.held]).encoded(sizeLimit: 100)
     var named = announcement([.held])
     named.name = "é"
     #expect(named.encoded(sizeLimit: 100) == plain + [2, 0xC3, 0xA9])
-    #expect(RingAnnouncement(plain + [2, 0xC3, 0xA9, 0, 9]) == named)
+    #expect(RingAnnouncement(plain + [2, 0xC3, 0xA9, 0, 0, 9]) == named)
     #expect(RingAnnouncement(plain + [1, 0xC3]) == announcement([.held]))
     for (size, limit) in [(256, 1_000), (100 - plain.count, 100)] {
       named.name = String(repeating: "x", count: size)

@@ -21,7 +21,7 @@ struct Lease: Sendable {
 
   private let ring: RingID
   private(set) var electorate: Electorate
-  private var voter: Voter
+  private(set) var voter: Voter
   /// The start and the end of the lease, if it is running.
   private(set) var term: Range<Instant>?
   private var round: Round?

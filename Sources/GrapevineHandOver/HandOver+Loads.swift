@@ -1,0 +1,73 @@
+package import GrapevineCore
+
+// Follows the loads of a ring whose keys are useless until they are loaded. A member gives back a
+// key that it can't load, provided that another member might do better.
+extension HandOver {
+  package mutating func handleLoaded(_ ticket: LockTicket, now: Instant) {
+    change(ticket, now: now) { entry, ring in
+      guard let load = entry.load.take() else { return }
+      ring.intake.recordLoad(taking: ring.now.since(load.startedAt), now: ring.now)
+      ring.intake.recordSuccess()
+    }
+  }
+
+  /// Handles an error of an acquisition or a load; the work keeps trying while it has the lock.
+  package mutating func handleFailure(_ ticket: LockTicket, now: Instant) {
+    change(ticket, now: now) { entry, ring in
+      entry.load?.hasFailed = true
+      guard !entry.hasLock else { return }
+      ring.decline(&entry, hang: .zero)
+      entry.stage = .idle
+      entry.rest.retryAt = ring.now.advanced(
+        by: min(ring.intake.pause, ring.timing.takeoverTimeout)
+      )
+    }
+  }
+
+  /// Whether the member has a loaded key, has succeeded at its last load, or has none to load.
+  package var canServe: Bool {
+    guard view.rules.loadsKeys, counts.held == counts.loading else { return true }
+    let isProven = intake.loadedAt != nil && intake.pause == .zero && counts.failing == 0
+    return isProven || counts.held == 0 && now >= intake.pausedUntil && !view.ownsEvenKeys
+  }
+
+  /// Reports a load that makes no progress, and gives back a key that doesn't load.
+  mutating func checkLoad(_ entry: inout KeyEntry, _ alarm: inout Alarm) {
+    guard let load = entry.load else { return }
+    guard !load.hasFailed else {
+      if view.hasOtherTaker(of: entry.key, isProven: false) { giveBack(&entry, hang: .zero) }
+      return
+    }
+    // Loads may wait for each other, so any load that finishes is progress for all.
+    let start = max(load.startedAt, intake.loadedAt ?? .zero, stalledAt)
+    guard alarm.hasPassed(start.advanced(by: timing.takeoverTimeout)) else { return }
+    if !load.isReported { actions.append(.reportStuckLoad(key: entry.key.name)) }
+    entry.load?.isReported = true
+    let limit = max(load.timeLimit, 4 * view.longestLoad)
+    guard alarm.hasPassed(start.advanced(by: limit)),
+      view.hasOtherTaker(of: entry.key, isProven: true)
+    else { return }
+    giveBack(&entry, hang: limit)
+  }
+
+  /// Returns the load of a key that has just been granted, if the ring has loads.
+  func makeLoad() -> KeyEntry.Load? {
+    // The limit doubles, so that a load that is merely slow succeeds in the end.
+    let limit = max(timing.drain, timing.takeoverTimeout, 2 * intake.longestHang)
+    return view.rules.loadsKeys ? KeyEntry.Load(startedAt: now, timeLimit: limit) : nil
+  }
+
+  /// Whether the member may take another key away from its holder.
+  var hasRoomToLoad: Bool { counts.acquiring + counts.loading - counts.failing < intake.window }
+
+  private mutating func giveBack(_ entry: inout KeyEntry, hang: TimeAmount) {
+    decline(&entry, hang: hang)
+    release(&entry)
+  }
+
+  private mutating func decline(_ entry: inout KeyEntry, hang: TimeAmount) {
+    intake.recordFailure(hang: hang, now: now)
+    // The key itself may be at fault, so the other keys are tried first.
+    entry.rest.declinesUntil = intake.pausedUntil.advanced(by: Intake.pauses.lowerBound)
+  }
+}
