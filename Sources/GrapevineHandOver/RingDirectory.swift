@@ -12,6 +12,13 @@ package struct RingDirectory: Sendable {
     let after: ListedLock.State
   }
 
+  /// Why a key has no holder.
+  package enum Vacancy {
+    case noMembers, noMajority, noLocks, moving
+    case otherRules(MemberID)
+    case declined(MemberID)
+  }
+
   /// The live members, sorted by name.
   package private(set) var members: [RingMember] = []
   /// The lock list of each member, in the order of `members`.
@@ -88,6 +95,20 @@ extension RingDirectory {
   /// a former holder doesn't displace its successor, whether it is slow to announce the loss or
   /// returns with an outdated list.
   package func holder(of lock: LockID) -> Int? { holders.first[lock].flatMap { indexes[$0] } }
+
+  /// Returns why a shard has no holder; `rules` is the fingerprint that its servers should have.
+  package func vacancyReason(of lock: LockID, rules: UInt64) -> Vacancy {
+    if let other = members.first(where: { $0.header?.rules != rules }) {
+      return .otherRules(other.id)
+    }
+    let staying = members.indices.filter { !members[$0].isLeaving }
+    guard let first = staying.first else { return .noMembers }
+    guard staying.contains(where: { members[$0].header?.isReady == true }) else {
+      return members[first].header?.usesMajority == true ? .noMajority : .noLocks
+    }
+    let decliner = staying.first { state(of: lock, at: $0) == .declined }
+    return decliner.map { .declined(members[$0].id) } ?? .moving
+  }
 
   /// Returns all members that list a lock as held, starting with ``holder(of:)``.
   func holders(of lock: LockID) -> [Int] {

@@ -13,7 +13,7 @@ package struct RingRules: Sendable {
   /// They take effect once the ring has a participant.
   let usesRoles: Bool
   /// A hash of the placement and the even keys, or zero without a placement.
-  let fingerprint: UInt64
+  package let fingerprint: UInt64
   /// The most members that the ring ever has, or nil if locks need no majority.
   package let majorityOf: Int?
   /// Whether the work on a key begins with a load, and reports its outcome.

@@ -238,6 +238,11 @@ import Testing
         try await other.ask(double, (), key: key, timeout: testTimeout)
       }
       #expect(error?.code == .notHandled && error?.reason.hasSuffix("the caller 2") == true)
+      let stray = try #require((0..<64).map { "\($0)" }.first { double.shard(of: $0) == "who-1" })
+      let vacant = await #expect(throws: NodeError.self) {
+        try await other.ask(double, (), key: stray, timeout: .milliseconds(10))
+      }
+      #expect(vacant?.reason.hasSuffix("a different number") == true)
     }
   }
 

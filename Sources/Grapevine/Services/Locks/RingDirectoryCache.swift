@@ -9,6 +9,8 @@ final class RingDirectoryCache: Sendable {
     var directory = RingDirectory()
     /// The peer change count that the directory reflects.
     var changeCount: UInt64?
+    /// The number of shards that a caller last expected, and the fingerprint of such a service.
+    var service: (shardCount: Int, rules: UInt64) = (0, 0)
   }
 
   /// The maximum number of cached rings; adding another clears the cache.
@@ -22,14 +24,44 @@ final class RingDirectoryCache: Sendable {
     at changeCount: UInt64,
     _ runtime: NodeRuntime
   ) -> Peer? {
-    let (lock, ring) = (LockID(prefix: prefix, key: key), NameKey(name: prefix))
-    func find(in entry: inout Entry) -> Peer? {
+    let lock = LockID(prefix: prefix, key: key)
+    return read(prefix, at: changeCount, runtime) { entry in
+      entry.directory.holder(of: lock).map { entry.directory.members[$0].peer() }
+    }
+  }
+
+  func vacancy(
+    of shard: String,
+    among count: Int,
+    inRing prefix: String,
+    at changeCount: UInt64,
+    _ runtime: NodeRuntime
+  ) -> RingDirectory.Vacancy {
+    read(prefix, at: changeCount, runtime) { entry in
+      if entry.service.shardCount != count {
+        let shards = (0..<count).map { ShardRequest.name(ofShard: $0, in: prefix) }
+        let rules = try? RingRules(prefix: prefix, sharing: shards, majorityOf: nil)
+        entry.service = (count, rules?.fingerprint ?? 0)
+      }
+      let lock = LockID(prefix: prefix, key: shard)
+      return entry.directory.vacancyReason(of: lock, rules: entry.service.rules)
+    }
+  }
+
+  private func read<Result>(
+    _ prefix: String,
+    at changeCount: UInt64,
+    _ runtime: NodeRuntime,
+    _ body: (inout Entry) -> Result
+  ) -> Result {
+    let ring = NameKey(name: prefix)
+    func find(in entry: inout Entry) -> Result {
       if entry.changeCount != changeCount {
         let scope = LockScope(prefix: prefix)
         entry.directory.update(runtime.inspectEngine { $0.snapshot(of: scope, now: $1) })
         entry.changeCount = changeCount
       }
-      return entry.directory.holder(of: lock).map { entry.directory.members[$0].peer() }
+      return body(&entry)
     }
     return entries.withLock { entries in
       if entries.count >= Self.limit, entries[ring] == nil { entries = [:] }

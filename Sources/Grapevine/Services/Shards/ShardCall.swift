@@ -1,4 +1,5 @@
 import GrapevineCore
+import GrapevineHandOver
 import GrapevineTransport
 
 /// Takes one request to the holder of its shard, and repeats it only after a refusal.
@@ -39,7 +40,7 @@ struct ShardCall {
     var delay = Self.retryDelays.lowerBound
     while true {
       let asked = holder
-      var obstacle = "no member holds \(shard): serve “\(topic)” with \(request.shardCount) shards"
+      var obstacle: String?
       if let asked {
         do throws(NodeError) {
           return try unwrap(await node.sender.response(to: call(to: asked)))
@@ -59,8 +60,28 @@ struct ShardCall {
         )
       }
       if let endReason { throw endReason }
-      guard MonotonicClock.now() < deadline else { throw notHandled(obstacle) }
+      guard MonotonicClock.now() < deadline else { throw notHandled(obstacle ?? vacancyReason) }
       if holder == asked { delay = min(delay * 2, Self.retryDelays.upperBound) }
+    }
+  }
+
+  private var vacancyReason: String {
+    let (count, changes) = (request.shardCount, node.peerPublisher.changeCount)
+    return
+      switch node.ringCache.vacancy(
+        of: shard,
+        among: count,
+        inRing: topic,
+        at: changes,
+        node.runtime
+      )
+    {
+    case .noMembers: "no member holds \(shard): serve “\(topic)” with \(count) shards"
+    case .otherRules(let member): "the caller has \(count) shards, and \(member) a different number"
+    case .noMajority: "no server of “\(topic)” reaches a majority: start more, or check the network"
+    case .noLocks: "no server of “\(topic)” can get locks yet: they are starting or cut off"
+    case .declined(let member): "\(member) can't take \(shard): see its log"
+    case .moving: "\(shard) is on its way to a new holder"
     }
   }
 

@@ -36,6 +36,8 @@ extension ShardRequest {
     return OpenQuestion.current?.isAwaited == true ? min(currentDepth, .max - 1) + 1 : 0
   }
 
+  static func name(ofShard number: Int, in service: String) -> String { "\(service)-\(number)" }
+
   init?(_ bytes: [UInt8]) {
     func number(at offset: Int) -> Int { Int(bytes[offset]) | Int(bytes[offset + 1]) << 8 }
     guard bytes.count >= 5, case let end = 5 + number(at: 2), end <= bytes.count,

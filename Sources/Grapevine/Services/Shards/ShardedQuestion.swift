@@ -25,7 +25,7 @@ public struct ShardedQuestion<Request: Sendable, Answer: Sendable>: Sendable {
     shardName(Int(ShardKey(key).rawValue % UInt64(max(1, shardCount))))
   }
 
-  func shardName(_ number: Int) -> String { "\(name)-\(number)" }
+  func shardName(_ number: Int) -> String { ShardRequest.name(ofShard: number, in: name) }
 
   func validate() throws(NodeError) {
     do {
