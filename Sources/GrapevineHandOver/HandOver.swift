@@ -45,6 +45,7 @@ package struct HandOver: Sendable {
     self.now = now
     var header = RingAnnouncement.Header(rules: rules.fingerprint, isReady: false)
     header.usesMajority = rules.majorityOf != nil
+    header.prefersNewest = rules.evenKeyCount == 1
     announcer = Announcer(header, ringName: rules.prefix, sizeLimit: valueSizeLimit)
     finishInput()
   }

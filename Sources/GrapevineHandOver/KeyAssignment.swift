@@ -37,6 +37,7 @@ struct KeyAssignment: Sendable {
   mutating func apply(_ changes: [RingDirectory.Change], _ directory: RingDirectory) -> [LockID] {
     let altersShares = changes.contains { change in
       guard let key = evenKeys.indexes[change.lock] else { return false }
+      guard evenKeys.locks.count > 1 else { return true }
       if reassignsDeclinedKeys, change.before == .declined || change.after == .declined {
         return true
       }
@@ -76,7 +77,6 @@ struct KeyAssignment: Sendable {
 
   private func shareEvenly(_ directory: RingDirectory) -> [Int?] {
     let (locks, shardKeys) = (evenKeys.locks, evenKeys.shardKeys)
-    let places = directory.members.map(\.place)
     // With fewer keys than members, a fixed order would always favor the same members.
     let usesLine = locks.count < weights.count { $0 > 0 } && RingDialect(directory.members).hasLine
     let owners = EvenShares.owners(keyCount: locks.count, weights: weights) { key, isAccepted in
@@ -90,9 +90,22 @@ struct KeyAssignment: Sendable {
         candidates.append($0)
         return false
       }
-      return candidates.sorted { places[$0] < places[$1] }.first(where: isAccepted)
+      return Self.line(of: candidates, for: locks[key], directory).first(where: isAccepted)
     }
     return reassignsDeclinedKeys ? reassigningDeclinedKeys(among: owners, directory) : owners
+  }
+
+  /// Returns the members in the order in which they get a free key.
+  private static func line(of members: [Int], for lock: LockID, _ directory: RingDirectory) -> [Int]
+  {
+    var line = members.sorted { directory.members[$0].place < directory.members[$1].place }
+    guard RingDialect(directory.members).prefersNewest else { return line }
+    // A rolling update has already replaced the newest member, or replaces it last.
+    if let holder = directory.holder(of: lock), directory.members[holder].isLeaving {
+      line.reverse()
+    }
+    // The successor stays the same when that holder has released the key.
+    return line.filter { directory.state(of: lock, at: $0) == .queued } + line
   }
 
   /// Reassigns each declined key to its holder, or else to the member that has received the fewest

@@ -8,10 +8,13 @@ package struct RingDialect: Sendable, Equatable {
   /// Whether all members understand withdrawals, declined keys and lists of changes.
   let isExtended: Bool
   let hasLine: Bool
+  /// Whether the only key goes from a leaving holder to the newest member.
+  let prefersNewest: Bool
 
   init(_ members: [RingMember] = []) {
     isExtended = members.allSatisfy { $0.header?.isExtended == true }
     hasLine = members.allSatisfy { $0.place > 0 }
+    prefersNewest = members.allSatisfy { $0.header?.prefersNewest == true }
   }
 
   /// Whether a member can be ready and decline keys; earlier releases wouldn't stand in for it.

@@ -99,6 +99,7 @@ extension HandOverTrial {
     let joinCount = kind >= 2 ? count : leavers.isEmpty ? 1 : 0
     checks.expect(.plan(members: count, joins: joinCount, leaves: leavers.count))
     if leavers.isEmpty { addWorker() }
+    let starts = report.starts
     let overlap = randomDuration(300...3_000)
     for worker in leavers {
       if joinCount > 0 {
@@ -114,6 +115,9 @@ extension HandOverTrial {
       }
     }
     try settle()
+    if isElection, report.starts > starts + 2 {
+      checks.fail(.economy, 0, "the leader has changed \(report.starts - starts) times")
+    }
   }
 }
 

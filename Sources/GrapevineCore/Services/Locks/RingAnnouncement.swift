@@ -39,6 +39,8 @@ package struct RingAnnouncement: Hashable, Sendable {
     package var isTruncated = false
     /// The member's place in the line for free keys, starting at 1; zero if it announces none.
     package var place: UInt64 = 0
+    /// Whether the member lets the key of a leaving leader go to the back of the line.
+    package var prefersNewest: Bool = false
     /// The seconds that the member's longest load has taken, rounded up; zero if it has had none.
     package var loadSeconds: UInt64 = 0
 
@@ -64,6 +66,7 @@ package struct RingAnnouncement: Hashable, Sendable {
   private static let withdrawnFlag: UInt8 = 1
   private static let truncatedFlag: UInt8 = 2
   private static let majorityFlag: UInt8 = 4
+  private static let newestFlag: UInt8 = 4
 
   package init(_ header: Header, locks: [ListedLock], name: String? = nil) {
     self.header = header
@@ -103,6 +106,7 @@ extension RingAnnouncement {
     var remaining = (sizeLimit - value.count - Self.extensionSize) / 8
     let flags = value.count
     value.append(header.isWithdrawn ? Self.withdrawnFlag : 0)
+    if header.prefersNewest { value[flags] |= Self.newestFlag }
     remaining -= Self.write(&declined, atMost: remaining, to: &value)
     remaining -= Self.write(&queued, atMost: remaining, to: &value)
     Self.write(&held, atMost: remaining, to: &value)
@@ -169,6 +173,7 @@ extension RingAnnouncement {
       return
     }
     header.isWithdrawn = extensionFlags & Self.withdrawnFlag != 0
+    header.prefersNewest = extensionFlags & Self.newestFlag != 0
     header.isTruncated = extensionFlags & Self.truncatedFlag != 0
     locks = (listed + extensionLocks).sortedByID()
     guard let size = try? reader.byte(value.span) else { return }
