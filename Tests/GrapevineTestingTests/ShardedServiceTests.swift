@@ -266,7 +266,7 @@ import Testing
       (0..<100).count { number in
         let (key, body) = ("\(shard)\(number % keyCount)", [UInt8](repeating: 0, count: size))
         let request = ShardRequest(shardCount: 3, key: key, depth: 0, body: body)
-        return shares.admit(request, shard: NameKey(name: shard))
+        return shares.admit(request, shard: NameKey(name: shard), timeout: .max, now: .zero) != nil
       }
     }
     #expect(fill("a", keyCount: 1, size: 0) == 5)

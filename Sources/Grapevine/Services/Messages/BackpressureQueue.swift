@@ -35,8 +35,10 @@ final class BackpressureQueue: Sendable {
     let promise = Promise<Void>()
     /// The attempt to retry, or nil once the caller has given up.
     fileprivate let attempt: Locked<Attempt?>
+    fileprivate let term: Range<Instant>
 
-    init(_ attempt: @escaping Attempt) {
+    init(during term: Range<Instant>, _ attempt: @escaping Attempt) {
+      self.term = term
       self.attempt = Locked(attempt)
     }
 
@@ -45,6 +47,7 @@ final class BackpressureQueue: Sendable {
 
   private struct State {
     var entries: [Lane: BoundedQueue<Entry>] = [:]
+    var shedders: [Lane: LoadShedder] = [:]
     /// The nonempty lanes, in round-robin order.
     var laneOrder = BoundedQueue<Lane>(limit: .max)
     var hasEnded = false
@@ -57,9 +60,18 @@ final class BackpressureQueue: Sendable {
   func append(_ entry: Entry, to lane: Lane) {
     state.withLock { state in
       guard !state.hasEnded else { return entry.promise.fulfill(()) }
-      if state.entries[lane] == nil { state.laneOrder.append(lane) }
+      if state.entries[lane] == nil {
+        state.laneOrder.append(lane)
+        // A broadcast's timeout only limits its wait here, so it is never too late to send.
+        if lane.kind != .broadcast { state.shedders[lane] = LoadShedder() }
+      }
       state.entries[lane, default: BoundedQueue(limit: .max)].append(entry)
     }
+  }
+
+  /// Records that a call of the lane has timed out, so long after it began.
+  func recordTimeout(in lane: Lane, after time: TimeAmount) {
+    state.withLock { $0.shedders[lane]?.recordTimeout(after: time) }
   }
 
   /// Retries the messages in round robin over the lanes, and returns the entries that completed.
@@ -68,10 +80,12 @@ final class BackpressureQueue: Sendable {
       var (served, refused): ([Entry], [Lane]) = ([], [])
       while let lane = state.laneOrder.popFirst() {
         guard let entry = state.entries[lane]?.first else {
-          state.entries[lane] = nil
+          (state.entries[lane], state.shedders[lane]) = (nil, nil)
           continue
         }
-        guard entry.attempt.withLock({ $0 })?(&engine, now) ?? true else {
+        let (start, end) = (entry.term.lowerBound, entry.term.upperBound)
+        let isShed = state.shedders[lane]?.admits(queuedAt: start, deadline: end, now: now) == false
+        guard isShed || entry.attempt.withLock({ $0 })?(&engine, now) ?? true else {
           refused.append(lane)
           continue
         }

@@ -25,12 +25,18 @@ final class Listener: Sendable {
     /// calls.
     var acceptedCount = 0
     var acceptedSize = 0
-    /// The accepted `send` calls that haven't been acknowledged yet.
-    var acknowledgements: [IncomingCall] = []
+    /// The responses that haven't been sent yet.
+    var responses: [(response: CallResponse, call: IncomingCall)] = []
+    var shedder: LoadShedder = LoadShedder()
 
     mutating func acceptNext() {
       guard let send = unaccepted.popFirst() else { return }
-      if send.accept() { acknowledgements.append(send.call) }
+      if unaccepted.count == 0 { shedder = LoadShedder() }
+      if shedder.admits(send.call, now: MonotonicClock.now()) {
+        if send.accept() { responses.append((.accepted, send.call)) }
+      } else if send.release() {
+        responses.append((.busy, send.call))
+      }
       acceptedCount += 1
       acceptedSize += send.call.message.payload.count
     }
@@ -82,8 +88,8 @@ final class Listener: Sendable {
     }
   }
 
-  /// Returns the `send` calls that have been accepted since this method last ran.
-  func drainAcknowledgements(nodeIsCalling: Bool) -> [IncomingCall] {
+  /// Returns the responses to `send` calls since this method last ran.
+  func drainResponses(nodeIsCalling: Bool) -> [(response: CallResponse, call: IncomingCall)] {
     state.withLock { state in
       while nodeIsCalling, state.activity == .busy || state.activity == .busyWithSend,
         let next = state.unaccepted.first, state.acceptedCount < inbox.limit / 2,
@@ -91,8 +97,7 @@ final class Listener: Sendable {
       {
         state.acceptNext()
       }
-      defer { state.acknowledgements = [] }
-      return state.acknowledgements
+      return exchange(&state.responses, with: [])
     }
   }
 

@@ -14,10 +14,16 @@ final class MessageRouter: Sendable {
     case group(PendingCall)
   }
 
+  struct OpenCall {
+    let caller: Caller
+    let lane: BackpressureQueue.Lane
+    let timeout: TimeAmount
+  }
+
   private struct State {
     weak var runtime: NodeRuntime?
     var receivers = Receivers()
-    var calls: [CallID: Caller] = [:]
+    var calls: [CallID: OpenCall] = [:]
     var outcomes: [(Promise<Outcome?>, Outcome?)] = []
     /// The number of open questions about keys, including those that wait for a holder.
     var shardCallCount: Int = 0
@@ -87,6 +93,11 @@ final class MessageRouter: Sendable {
 // MARK: Calls from the hub
 extension MessageRouter {
   func collect(_ event: MessageEvent, now: Instant) {
+    if case .outcome(let id, .failure(let failure)) = event, failure.reason == .timedOut,
+      let call = state.withLock({ $0.calls[id] })
+    {
+      backpressure.recordTimeout(in: call.lane, after: call.timeout)
+    }
     state.withLock { state in
       switch event {
       case .broadcast(let message):
@@ -100,10 +111,11 @@ extension MessageRouter {
         state.receivers.recordMissed(count, on: topic)
         topics?.record(topic, isForeign: true) { $0.missed = min($0.missed + count, 1 << 62) }
       case .outcome(let id, let outcome):
-        switch state.calls.removeValue(forKey: id) {
+        let open = state.calls.removeValue(forKey: id)
+        switch open?.caller {
         case .single(let promise): state.outcomes.append((promise, outcome))
         case .group(let call):
-          if !call.record(outcome) { state.calls[id] = .group(call) }
+          if !call.record(outcome) { state.calls[id] = open }
           state.receivers.wake(call.answers.readers)
         case nil: break
         }
@@ -154,7 +166,7 @@ extension MessageRouter {
     backpressure.end()
     change { state in
       state.hasEnded = true
-      for caller in state.calls.values { state.end(caller) }
+      for call in state.calls.values { state.end(call.caller) }
       state.calls = [:]
       state.receivers.wake(progress)
     }
@@ -209,14 +221,14 @@ extension MessageRouter {
   /// Registers a call to collect its outcomes.
   ///
   /// Start the call and register it without releasing the engine's lock in between.
-  func register(_ caller: Caller, as id: CallID, _ engine: inout Engine, now: Instant) {
+  func register(_ open: OpenCall, as id: CallID, _ engine: inout Engine, now: Instant) {
     let responses = state.withLock { state in
       // Nobody waits for the caller yet, so it can end under the locks.
-      switch caller {
+      switch open.caller {
       case .single(let promise) where state.hasEnded: promise.fulfill(nil)
       case .group(let call) where state.hasEnded || call.members.isEmpty: call.answers.finish()
       case .single, .group:
-        state.calls[id] = caller
+        state.calls[id] = open
         state.receivers.acceptQueuedSends()
       }
       return exchange(&state.receivers.responses, with: [])

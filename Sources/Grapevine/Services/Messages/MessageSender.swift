@@ -47,7 +47,7 @@ struct MessageSender: Sendable {
       }
       guard now < deadline else { return nil }
       let latest = Locked(outcome)
-      let entry = BackpressureQueue.Entry { engine, now in
+      let entry = BackpressureQueue.Entry(during: now..<deadline) { engine, now in
         let result = Result { () throws(MessageRefusal) in try body(&engine, now) }
         latest.withLock { $0 = result }
         return if case .failure(.full) = result { false } else { true }

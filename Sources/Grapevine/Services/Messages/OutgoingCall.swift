@@ -38,6 +38,7 @@ extension MessageSender {
       call.holder != nil
       ? .shardCall : OpenQuestion.current?.isAwaited == true ? .nestedCall : .call
     let lane = BackpressureQueue.Lane(kind, topic: call.topic, recipients: call.recipients)
+    let timeout = call.deadline.since(MonotonicClock.now())
     let value = try await attempt(in: lane, until: call.whenFull == .wait ? call.deadline : .zero) {
       [router = hub.messages] (engine, now) throws(MessageRefusal) in
       // The engine would report this as `down`, which leaves open whether the request arrived.
@@ -54,7 +55,12 @@ extension MessageSender {
         now: now
       )
       let (caller, value) = makeCaller(id, members)
-      router.register(caller, as: id, &engine, now: now)
+      router.register(
+        .init(caller: caller, lane: lane, timeout: timeout),
+        as: id,
+        &engine,
+        now: now
+      )
       return value
     }
     hub.messages.recordSent(on: call.topic)

@@ -25,13 +25,5 @@ final class PendingSend: Sendable {
   }
 
   /// Accepts the message, and returns whether the sender must be acknowledged.
-  ///
-  /// Returns false if the message was already accepted or its timeout has expired.
-  func accept() -> Bool {
-    state.withLock { state in
-      guard !state.isAccepted, MonotonicClock.now() < call.deadline else { return false }
-      state.isAccepted = true
-      return true
-    }
-  }
+  func accept() -> Bool { state.withLock { !exchange(&$0.isAccepted, with: true) } }
 }

@@ -103,9 +103,7 @@ extension Receivers {
   }
 
   mutating func acceptSends(of listener: Listener, nodeIsCalling: Bool) {
-    responses += listener.drainAcknowledgements(nodeIsCalling: nodeIsCalling).map {
-      (.accepted, $0)
-    }
+    responses += listener.drainResponses(nodeIsCalling: nodeIsCalling)
     if !listener.hasUnacceptedSends {
       backloggedListeners.remove(listener)
     } else {
@@ -124,6 +122,12 @@ extension Receivers {
   mutating func refuseQueuedCalls() {
     for listener in backloggedListeners { refuse(listener.dropUnacceptedSends()) }
     for responder in responders.values { refuseQuestions(of: responder) }
+  }
+
+  /// Refuses a question that has waited too long in its responder's queue.
+  mutating func shed(question call: IncomingCall) {
+    questionCount -= 1
+    responses.append((.busy, call))
   }
 
   private mutating func refuseQuestions(of responder: Responder) {

@@ -25,6 +25,7 @@ final class Responder: Sendable {
     /// The number and the total payload size of all handlers that haven't returned.
     var open: (count: Int, size: Int) = (0, 0)
     var timerAt: Instant = .never
+    var shedder: LoadShedder = LoadShedder()
 
     mutating func change(_ number: Int, _ body: (inout Run?) -> Void) {
       func change(_ run: inout Run?) -> Int {
@@ -76,7 +77,11 @@ extension Responder {
     while true {
       await progress.wait(for: hasCapacity)
       guard case .element(let call)? = await inbox.next() else { break }
-      start(call, handler)
+      if admits(call) {
+        start(call, handler)
+      } else {
+        sender.hub.messages.changeReceivers { $0.shed(question: call) }
+      }
     }
     await progress.wait(for: isIdle)
     for run in state.withLock({ Array($0.runs.values) }) { run.task.cancel() }
@@ -92,6 +97,14 @@ extension Responder {
     state.withLock { state in
       state.activeCount < answerLimit && state.open.count - state.activeCount < inbox.limit
         && (state.open.size < inbox.byteLimit || state.open.count < answerLimit)
+    }
+  }
+
+  private func admits(_ call: IncomingCall) -> Bool {
+    let isLast = inbox.count == 0
+    return state.withLock { state in
+      if isLast { state.shedder = LoadShedder() }
+      return state.shedder.admits(call, now: MonotonicClock.now())
     }
   }
 
@@ -113,7 +126,11 @@ extension Responder {
       let response = await OpenQuestion.$current.withValue(question) { await handler(question) }
       await sender.respond(response, to: call)
     }
-    state.withLock { $0.open = ($0.open.count - 1, $0.open.size - call.message.payload.count) }
+    let isLate = MonotonicClock.now() >= call.deadline
+    state.withLock { state in
+      state.open = (state.open.count - 1, state.open.size - call.message.payload.count)
+      if isLate { state.shedder.recordTimeout(after: call.timeout) }
+    }
     stopWaiting(for: question.number)
   }
 

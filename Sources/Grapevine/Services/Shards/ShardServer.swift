@@ -99,13 +99,20 @@ extension ShardServer {
     guard ring.usesPlacement else { return refusal("the servers differ in their number of shards") }
     let shard = NameKey(name: question.shard(of: request.key))
     guard let lock = ring.heldLock(of: shard.name) else { return .noListener }
-    guard shares.withLock({ $0.admit(request, shard: shard) }) else { return .busy }
-    defer { shares.withLock { $0.release(request, shard: shard) } }
+    let ticket = shares.withLock {
+      $0.admit(request, shard: shard, timeout: open.call.timeout, now: open.call.receivedAt)
+    }
+    guard let ticket else { return .busy }
+    defer { shares.withLock { $0.release(ticket) } }
     do {
       let decoder = ReportingDecoder(question.base.request, hub: node.hub)
       let body = try decoder.decode(request.body, of: question.name, from: message.sender)
       return await ShardRequest.$currentDepth.withValue(request.depth) {
-        await handle(body, in: request.lane, open, under: lock)
+        await handle(body, in: request.lane, open, under: lock) { start, end in
+          shares.withLock {
+            $0.record(end.since(start), of: open.call.timeout, for: ticket, now: end)
+          }
+        }
       }
     } catch {
       return refusal("the request does not decode: \(error)")
@@ -116,7 +123,8 @@ extension ShardServer {
     _ request: Request,
     in lane: ShardRequest.Lane,
     _ open: OpenQuestion,
-    under lock: OwnershipLock
+    under lock: OwnershipLock,
+    recordTime: (_ start: Instant, _ end: Instant) -> Void
   ) async -> CallResponse {
     if lane.depth == .max, loaded.withLock({ $0[lock.ticket] })?.gate.isUnloadAsking == true {
       return refusal("\(lock.key) is being unloaded, and may be waiting for this request")
@@ -127,6 +135,7 @@ extension ShardServer {
       let failure = failures.withLock { $0[lock.key].map { "failed to load: \($0.reason)" } }
       return refusal("\(lock.key) \(failure ?? "is still loading")")
     }
+    let start = MonotonicClock.now()
     let response: CallResponse
     do {
       let answer = try await answer(shard, lane.key.name, request)
@@ -139,6 +148,8 @@ extension ShardServer {
       // The handler may have changed the storage, but not the memory.
       gate.markOutdated(lane.key)
       lock.renew()
+    } else {
+      recordTime(start, MonotonicClock.now())
     }
     guard gate.end(open) else {
       let reason = "the lock or its drain period ended during the request"

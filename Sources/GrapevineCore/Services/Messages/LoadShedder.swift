@@ -27,4 +27,8 @@ package struct LoadShedder: Sendable {
     lastWait = wait
     return true
   }
+
+  package mutating func admits(_ call: IncomingCall, now: Instant) -> Bool {
+    admits(queuedAt: call.receivedAt, deadline: call.deadline, now: now)
+  }
 }
