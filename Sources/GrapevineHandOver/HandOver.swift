@@ -99,6 +99,10 @@ extension HandOver {
     case .none: break
     }
     for lock in locks { change(lock) { _, _ in } }
+    // A successor may never get a lease, and the work should end while this node still has its own.
+    if view.isLeaving, snapshot.isLeaseAtRisk, counts.held > 0 {
+      changeAll { entry, ring in ring.drain(&entry, atMost: ring.timing.drain) }
+    }
     announcer.setAudience(
       clusterSize: snapshot.clusterSize,
       acceptsChanges: snapshot.acceptsChanges && view.dialect.isExtended

@@ -78,7 +78,8 @@ extension Engine {
       members: members.sorted { $0.member.id < $1.member.id },
       acceptsChanges: canStoreChanges(in: scope) && locks.membersAcceptChanges(node),
       clusterSize: node.members.liveCount,
-      locksAllowedAt: locks.allowedAt(in: scope.id, now: now)
+      locksAllowedAt: locks.allowedAt(in: scope.id, now: now),
+      isLeaseAtRisk: locks.rings.first { $0.id == scope.id }?.reportedStatus?.isAtRisk == true
     )
   }
 

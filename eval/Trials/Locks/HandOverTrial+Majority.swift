@@ -26,6 +26,16 @@ extension HandOverTrial {
     try settle()
   }
 
+  /// Stops all workers in turn; each must cancel its work before its lease ends.
+  func scaleDown() throws(Violation) {
+    checks.expect(.split)
+    checks.isScalingDown = true
+    for worker in workers {
+      worker.changeRole { try $0.beginLeaving(now: $1) }
+      try run(for: .seconds(4))
+    }
+  }
+
   /// Lets a worker send but not receive; another must still get a lock once that lease is over.
   private func deafenWorker() throws(Violation) {
     guard workers.count > 2 else { return }

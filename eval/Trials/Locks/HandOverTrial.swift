@@ -108,6 +108,7 @@ package final class HandOverTrial {
       report.episodes += 1
     }
     if rules.loadsKeys { try runBadStorage() }
+    if rules.majorityOf != nil { try scaleDown() }
     report.fingerprint = simulation.completeFingerprint()
     return report
   }

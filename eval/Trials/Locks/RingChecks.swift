@@ -68,6 +68,8 @@ final class RingChecks {
   private var declaredDown: Set<MemberID> = []
   /// Whether some links delay packets for longer than a round of votes may take.
   var hasSlowLinks: Bool = false
+  /// Whether the workers are stopping for good, so that keys end without a holder.
+  var isScalingDown: Bool = false
   private var majority: MajorityChecks?
 
   init(_ trial: HandOverTrial) {
@@ -215,6 +217,9 @@ extension RingChecks {
 
   func workCancelled(on lock: LockID, by worker: SimulatedWorker) {
     recordChange()
+    if isScalingDown, worker.isLeaving, !simulation.holders(of: lock).contains(worker.node) {
+      fail(.stability, worker.node, "has kept \(name(of: lock)) until its lease ended")
+    }
     switch expectation {
     case .nothing: break
     case .minority(let nodes) where trial.isElection && !nodes.contains(worker.node): break
@@ -230,7 +235,7 @@ extension RingChecks {
 extension RingChecks {
   func checkProgressAndFencing() {
     let now = simulation.now
-    guard isStable else { return (self.stableSince, gapBeganAt) = (nil, [:]) }
+    guard !isScalingDown, isStable else { return (self.stableSince, gapBeganAt) = (nil, [:]) }
     let stableSince = self.stableSince ?? now
     self.stableSince = stableSince
     let ring = trial.workers.filter(\.isInRing)

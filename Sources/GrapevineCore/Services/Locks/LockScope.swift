@@ -58,4 +58,6 @@ package struct RingSnapshot: Sendable {
   package let clusterSize: Int
   /// The time from which this node may take locks.
   package let locksAllowedAt: Instant
+  /// Whether this node has failed to renew its lease; only a leaving node is told of a change.
+  package var isLeaseAtRisk: Bool = false
 }

@@ -58,7 +58,8 @@ struct Lease: Sendable {
       size: electorate.size,
       voteCount: max(voteCount, round?.voters.count ?? 0),
       quorum: electorate.quorum,
-      mistakes: electorate.mistakes
+      mistakes: electorate.mistakes,
+      isAtRisk: !hearsVoters || round.map { $0.isOpen && $0.unanswered.isEmpty } == true
     )
   }
 }

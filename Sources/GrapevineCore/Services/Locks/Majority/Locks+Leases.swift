@@ -88,6 +88,9 @@ extension Locks {
     for mistake in status.mistakes where previous?.mistakes.contains(mistake) != true {
       node.emit(.detail(.majorityMistake(mistake, status)))
     }
+    if status.isAtRisk, previous?.isAtRisk == false, node.isLeaving(node.slot) {
+      node.emit(.peerChanged(node.id))
+    }
     guard status.state != previous?.state ?? .starting else { return false }
     node.emit(.detail(.majority(status)))
     node.emit(.peerChanged(node.id))

@@ -26,6 +26,8 @@ package struct MajorityStatus: Sendable, Hashable {
   /// The number of votes that a round needs.
   package let quorum: Int
   package let mistakes: [Mistake]
+  /// Whether the latest round has failed, or can no longer succeed.
+  let isAtRisk: Bool
 }
 
 extension MajorityStatus.Mistake: CustomStringConvertible {
