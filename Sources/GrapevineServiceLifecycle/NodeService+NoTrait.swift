@@ -18,7 +18,7 @@
     _ node: Node,
     joining addresses: [String] = [],
     timeout: Duration? = nil,
-    drain: Duration = .seconds(1)
+    drain: Duration? = nil
   ) -> Service { preconditionFailure("the trait is off") }
 
   /// A node as a service of a `ServiceGroup`; needs the package trait `ServiceLifecycle`.
@@ -34,7 +34,7 @@
     _ node: Node,
     joining addresses: [String] = [],
     timeout: Duration? = nil,
-    drain: Duration = .seconds(1)
+    drain: Duration? = nil
   ) {}
 
   /// A node as a service of a `ServiceGroup`; needs the package trait `ServiceLifecycle`.
@@ -50,7 +50,7 @@
     _ configuration: Node.Configuration,
     joining addresses: [String] = [],
     timeout: Duration? = nil,
-    drain: Duration = .seconds(1),
+    drain: Duration? = nil,
     prepare: @escaping @Sendable (Node) throws -> Void = { _ in }
   ) -> Service { preconditionFailure("the trait is off") }
 
@@ -67,7 +67,7 @@
     _ configuration: Node.Configuration,
     joining addresses: [String] = [],
     timeout: Duration? = nil,
-    drain: Duration = .seconds(1),
+    drain: Duration? = nil,
     prepare: @escaping @Sendable (Node) throws -> Void = { _ in }
   ) {}
 #endif

@@ -33,18 +33,19 @@
     ///     there are none, the service starts immediately and the node keeps retrying its
     ///     ``/Grapevine/Node/Configuration/seeds``.
     ///   - timeout: How long joining may take, as in `join`.
-    ///   - drain: The drain period of ``/Grapevine/Node/leave(drain:)``. The group's
-    ///     `maximumGracefulShutdownDuration` can shorten it.
+    ///   - drain: The drain period of ``/Grapevine/Node/leave(drain:)``; nil for 5 s on a
+    ///     participant, and 1 s on other nodes. The group's `maximumGracefulShutdownDuration` can
+    ///     shorten it.
     public init(
       _ node: Node,
       joining addresses: [String] = [],
       timeout: Duration? = nil,
-      drain: Duration = .seconds(1)
+      drain: Duration? = nil
     ) {
       start = { node }
       self.addresses = addresses
       self.timeout = timeout
-      self.drain = { _ in drain }
+      self.drain = { drain ?? Self.defaultDrain(of: $0) }
     }
 
     /// Creates a service that starts a node when the service runs.
@@ -55,15 +56,16 @@
     ///     there are none, the service starts immediately and the node keeps retrying its
     ///     ``/Grapevine/Node/Configuration/seeds``.
     ///   - timeout: How long joining may take, as in `join`.
-    ///   - drain: The drain period of ``/Grapevine/Node/leave(drain:)``. The group's
-    ///     `maximumGracefulShutdownDuration` can shorten it.
+    ///   - drain: The drain period of ``/Grapevine/Node/leave(drain:)``; nil for 5 s on a
+    ///     participant, and 1 s on other nodes. The group's `maximumGracefulShutdownDuration` can
+    ///     shorten it.
     ///   - prepare: Called with the node after it starts and before it joins, to set keys and start
     ///     watching. An error that it throws ends the service.
     public init(
       _ configuration: Node.Configuration,
       joining addresses: [String] = [],
       timeout: Duration? = nil,
-      drain: Duration = .seconds(1),
+      drain: Duration? = nil,
       prepare: @escaping @Sendable (Node) throws -> Void = { _ in }
     ) {
       start = {
@@ -78,7 +80,7 @@
       }
       self.addresses = addresses
       self.timeout = timeout
-      self.drain = { _ in drain }
+      self.drain = { drain ?? Self.defaultDrain(of: $0) }
     }
 
     /// Joins, waits for the group's graceful shutdown, leaves, and closes the node.
@@ -115,6 +117,10 @@
           ["code": "\((error as? NodeError)?.code ?? .cancelled)", "reason": "\(error)"]
         )
       }
+    }
+
+    private static func defaultDrain(of node: Node) -> Duration {
+      .seconds(node.shardState == .participant ? 5 : 1)
     }
 
     /// Leaves within half a second, although the current task is cancelled.

@@ -1,9 +1,10 @@
 import Grapevine
-import GrapevineServiceLifecycle
 import Logging
 import ServiceLifecycle
 import ServiceLifecycleTestKit
 import Testing
+
+@testable import GrapevineServiceLifecycle
 
 /// Tests of `NodeService` in a service group.
 @Suite(.timeLimit(.minutes(1))) struct NodeServiceTests {
@@ -98,6 +99,14 @@ import Testing
     await group.triggerGracefulShutdown()
     try await running.value
     #expect(await end(of: "node", in: events) == [.leaving(node.id), .left(node.id)])
+  }
+
+  @Test func `a participant drains for five seconds by default`() async throws {
+    let node = try Node(quickConfiguration("node"))
+    #expect(NodeService(node).drain(node) == .seconds(1))
+    try await node.changeShardState(to: .participant)
+    #expect(NodeService(node).drain(node) == .seconds(5))
+    #expect(NodeService(node, drain: .zero).drain(node) == .zero)
   }
 
   @Test func `canceling the group ends the drain period`() async throws {
