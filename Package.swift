@@ -39,7 +39,8 @@ let integrations: [Target] = [
   .target(
     name: "GrapevineServiceLifecycle",
     dependencies: [
-      "Grapevine",
+      "Grapevine", "GrapevineTransport",
+      product("Logging", of: "swift-log", for: "ServiceLifecycle"),
       product("ServiceLifecycle", of: "swift-service-lifecycle", for: "ServiceLifecycle"),
     ]
   ),

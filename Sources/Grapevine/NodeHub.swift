@@ -50,6 +50,8 @@ final class NodeHub: Sendable {
   let rings: RingMonitor?
   /// Tasks that wait for the renewal of a lease.
   let leaseWaiters: Waiters = Waiters()
+  /// Waits until the program's supervisor asks the current task to end.
+  let taskShutdown: Locked<(@Sendable () async throws -> Void)?> = Locked(nil)
   private let peerPublisher: PeerPublisher
 
   /// Creates the hub of the node `name`.

@@ -201,7 +201,7 @@ extension RingView {
 // MARK: Queries for the hand-over
 
 extension RingView {
-  var isLeaving: Bool { ownIndex.map { members[$0].isLeaving } ?? false }
+  package var isLeaving: Bool { ownIndex.map { members[$0].isLeaving } ?? false }
 
   /// The place at the back of the line; members that start the ring together share the first.
   var lastPlace: UInt64 {

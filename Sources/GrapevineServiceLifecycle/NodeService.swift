@@ -9,21 +9,21 @@
   /// import UnixSignals
   ///
   /// let group = ServiceGroup(
-  ///   services: [server, NodeService(node, joining: ["gossip.internal:7000"])],
+  ///   services: [NodeService(node, joining: ["gossip.internal:7000"]).hosting(server)],
   ///   gracefulShutdownSignals: [.sigterm],
   ///   logger: logger
   /// )
   /// try await group.run()
   /// ```
   ///
-  /// A group shuts its services down one by one, in reverse order. List the node after the servers,
-  /// so that the node leaves first. Other members then stop sending requests before the servers
-  /// stop. But list the node before a server that calls it to handle its own requests.
+  /// The service stops what you add with ``running(_:)`` and ``hosting(_:)`` in the right order.
   public struct NodeService: Service {
     private let start: @Sendable () throws -> Node
     private let addresses: [String]
     private let timeout: Duration?
     var drain: @Sendable (Node) -> Duration
+    private var work: [Program.Work] = []
+    private var servers: [any Service] = []
 
     /// Creates a service from a running node.
     ///
@@ -42,6 +42,7 @@
       timeout: Duration? = nil,
       drain: Duration? = nil
     ) {
+      node.stopServingRings(after: gracefulShutdown)
       start = { node }
       self.addresses = addresses
       self.timeout = timeout
@@ -70,6 +71,7 @@
     ) {
       start = {
         let node = try Node(configuration)
+        node.stopServingRings(after: gracefulShutdown)
         do {
           try prepare(node)
         } catch {
@@ -81,6 +83,28 @@
       self.addresses = addresses
       self.timeout = timeout
       self.drain = { drain ?? Self.defaultDrain(of: $0) }
+    }
+
+    /// Returns a service that also runs `work`, such as a call to `serve` or `lead`.
+    ///
+    /// The work starts when the node has joined, and is cancelled when the servers have stopped. If
+    /// it throws, the service stops gracefully and throws that error. The work doesn't inherit
+    /// task-local values.
+    public func running(_ work: @escaping @Sendable (Node) async throws -> Void) -> NodeService {
+      var service = self
+      service.work.append(work)
+      return service
+    }
+
+    /// Returns a service that also runs `server`, such as an HTTP server that calls the node.
+    ///
+    /// The server starts when the node has joined. It gets its graceful shutdown after the drain
+    /// period, and the node leaves when it has stopped. If the server ends by itself, the service
+    /// stops gracefully. Don't list the server in the group as well.
+    public func hosting(_ server: some Service) -> NodeService {
+      var service = self
+      service.servers.append(server)
+      return service
     }
 
     /// Joins, waits for the group's graceful shutdown, leaves, and closes the node.
@@ -99,17 +123,22 @@
     /// warning instead, for example if no member acknowledged the leave because all nodes stopped
     /// together.
     ///
-    /// - Throws: An error from starting or joining, or ``/Grapevine/NodeError`` with the code
-    ///   `nameTaken` if another process takes the node's name. The node is then unusable and is
-    ///   closed; restart the program.
+    /// - Throws: An error from starting, joining, the work or a server. Also
+    ///   ``/Grapevine/NodeError`` with the code `nameTaken` if another process takes the node's
+    ///   name. The node is then unusable and is closed; restart the program.
     public func run() async throws {
       let node = try start()
       defer { node.close() }
+      let program = Program(work: work, servers: servers)
+      defer { program.cancel() }
       do {
-        try await runUntilShutdown(node)
-        try await node.leave(drain: drain(node))
+        try await runUntilShutdown(node, program)
+        try await node.leave(drain: drain(node), afterDrain: program.stop)
+        if let error = program.error { throw error }
       } catch {
-        guard Task.isShuttingDownGracefully || Task.isCancelled else { throw error }
+        guard Task.isShuttingDownGracefully || Task.isCancelled else {
+          throw program.error ?? error
+        }
         if Task.isShuttingDownGracefully, Task.isCancelled { await leaveAfterCancellation(node) }
         node.writeLog(
           .warning,
@@ -136,7 +165,7 @@
     }
 
     /// Joins and waits for the shutdown; throws if another process takes the node's name.
-    private func runUntilShutdown(_ node: Node) async throws {
+    private func runUntilShutdown(_ node: Node, _ program: Program) async throws {
       let (nameErrors, continuation) = AsyncStream.makeStream(of: NodeError.self)
       let checkName: @Sendable () -> Void = {
         do throws(NodeError) {
@@ -158,8 +187,10 @@
         }
         group.addTask {
           try await join(node)
+          if !Task.isShuttingDownGracefully { program.start(on: node) }
           try await gracefulShutdown()
         }
+        group.addTask { try await program.waitForEnd() }
         try await group.next()
         group.cancelAll()
       }

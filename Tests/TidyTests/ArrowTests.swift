@@ -56,7 +56,10 @@ private let arrows = [
   ),
   Arrow("Sources/GrapevineSwiftLog", ["Grapevine", "Logging"]),
   Arrow("Sources/GrapevineSwiftMetrics", ["Grapevine", "Metrics"]),
-  Arrow("Sources/GrapevineServiceLifecycle", ["Grapevine", "ServiceLifecycle"]),
+  Arrow(
+    "Sources/GrapevineServiceLifecycle",
+    ["Grapevine", "GrapevineTransport", "Logging", "ServiceLifecycle"]
+  ),
   Arrow(
     "Sources/GrapevineEtcd",
     ["Grapevine", "GrapevineTransport", "GRPCCore", "GRPCNIOTransportHTTP2Posix"]

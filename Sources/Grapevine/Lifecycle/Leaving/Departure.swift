@@ -19,8 +19,8 @@ struct Departure: Sendable {
   private var hub: NodeHub { node.hub }
 
   /// Runs the steps that need the program to keep working.
-  func finishWork() async throws(NodeError) {
-    guard !hub.isLeaving else { return }
+  func finishWork(afterDrain: () async -> Void = {}) async throws(NodeError) {
+    guard !hub.isLeaving else { return await afterDrain() }
     // A handler that makes its node leave must not wait for itself.
     OpenQuestion.current?.abandon()
     let rings = node.joinedRings.withLock { Array($0) }
@@ -34,6 +34,7 @@ struct Departure: Sendable {
       await wait(atMost: max(drain, rings.isEmpty ? .zero : Self.reroutingTime), for: hub.isLeaving)
     }
     guard drain <= .zero || !Task.isCancelled else { throw .cancelled(node.name) }
+    await afterDrain()
     await finishAcceptedCalls()
   }
 

@@ -1,4 +1,5 @@
 import GrapevineCore
+import GrapevineTransport
 
 /// Shuts a node down: the announcement, the drain period, the leave and the close.
 extension Node {
@@ -49,10 +50,25 @@ extension Node {
   ///   - `closed` if the node was closed.
   @discardableResult
   public func leave(drain: Duration = .zero) async throws(NodeError) -> LeaveReport {
+    try await leave(drain: drain) {}
+  }
+
+  /// Leaves, and calls `afterDrain` between steps 3 and 4.
+  @discardableResult
+  package func leave(drain: Duration, afterDrain: () async -> Void) async throws(NodeError)
+    -> LeaveReport
+  {
     guard !hub.isClosed else { throw .closed(name) }
     let departure = Departure(node: self, drain: drain)
-    try await departure.finishWork()
+    try await departure.finishWork(afterDrain: afterDrain)
     return try await departure.leave()
+  }
+
+  /// Makes each `serve` and `lead` end when `shutdown` returns in the task of that call.
+  ///
+  /// A supervisor that stops such a call before the node would otherwise wait forever.
+  package func stopServingRings(after shutdown: @escaping @Sendable () async throws -> Void) {
+    hub.taskShutdown.withLock { $0 = shutdown }
   }
 
   /// Skips to the last step of ``leave(drain:)``, for a program that has run out of time.

@@ -218,6 +218,13 @@ extension LockRing {
       try hub.checkActive(name)
       refreshMembers()
       let server = try KeyServer(keys, prefix: prefix, waitsForOverruns: !hasDrainPeriod)
+      let supervision = Task { [hub] in
+        guard let shutdown = hub.taskShutdown.withLock({ $0 }) else { return }
+        try await shutdown()
+        // A leaving node hands its keys over, which ends the call too.
+        if !read({ $0.view.isLeaving }) { server.finish(.success(())) }
+      }
+      defer { supervision.cancel() }
       try await server.run(body, with: driver)
     } catch let error as NodeError where error.code == .left {}
   }
