@@ -2,7 +2,8 @@
 source .ci/lib/common.sh
 
 swift format lint --strict --recursive --parallel Sources Tests eval Package.swift \
-  docs/examples docs/hummingbird-node/{Package.swift,Sources}
+  docs/examples docs/hummingbird-node/{Package.swift,Sources} \
+  docs/cart-service/{Package.swift,Sources,Tests}
 needs shellcheck shellcheck
 shellcheck --shell=bash --severity=warning --external-sources \
   .ci/{run,commands,snippets} .ci/stages/*.sh Tests/*/*.sh Tests/*/*/*.sh docs/examples/*.sh

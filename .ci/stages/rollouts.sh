@@ -1,0 +1,18 @@
+# Catches faults of the example in docs/cart-service, and requests that it fails in rolling updates
+# behind HAProxy.
+source .ci/lib/builds.sh
+
+build_cart_service() {
+  rm -f docs/cart-service/Package.resolved
+  build_tests .build-carts --package-path docs/cart-service -debug-info-format none
+}
+
+needs_namespaces
+needs haproxy haproxy
+needs python3 python3
+once build_cart_service
+in_real_time
+
+tested_slowly .build-carts/debug/CartServicePackageTests.xctest
+bounded python3 -B Tests/Integrations/Services/rollouts.py .build-carts/debug/CartService \
+  "${UPDATES:-10}"

@@ -1,0 +1,46 @@
+import Grapevine
+
+/// The work of each server: it holds some of the carts, and may be the one that writes the report.
+struct Shop {
+  /// Adds a number of items to a cart, and returns how many it has.
+  static let carts = ClusterQuestion<Int, Int>("carts").sharded(into: 32)
+
+  let storage: Storage
+
+  func serveCarts(on node: Node) async throws {
+    try await node.serve(Self.carts) { lock in
+      // This also records the epoch, so that the former holder can't write any more.
+      CartShard(lock, storage, counts: try await storage.update(under: lock))
+    } answer: { shard, cart, count in
+      try await shard.add(count, to: cart)
+    }
+  }
+
+  func report(on node: Node) async throws {
+    try await node.lead("report") { lock in
+      while true {
+        try await storage.update(under: lock) { $0["servers"] = node.liveMemberCount }
+        try await Task.sleep(for: .seconds(1))
+      }
+    }
+  }
+}
+
+/// Answers reads from memory, and saves each change before it answers.
+actor CartShard {
+  private let lock: OwnershipLock
+  private let storage: Storage
+  private var counts: [String: Int]
+
+  init(_ lock: OwnershipLock, _ storage: Storage, counts: [String: Int]) {
+    (self.lock, self.storage, self.counts) = (lock, storage, counts)
+  }
+
+  func add(_ count: Int, to cart: String) async throws -> Int {
+    if count > 0 {
+      try await storage.update(under: lock) { $0[cart, default: 0] += count }
+      counts[cart, default: 0] += count
+    }
+    return counts[cart, default: 0]
+  }
+}
