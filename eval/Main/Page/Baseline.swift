@@ -115,7 +115,7 @@ extension Baseline {
   }
 }
 
-// The run of `eval peers --json` that the README and the manual show.
+// The medians of three runs of `eval peers --json`, which the README and the manual show.
 extension Baseline {
   static let peers: Column.Rows = [
     ("Grapevine", grapevine), ("memberlist", memberlist), ("Erlang", erlang), ("Redis", redis),
@@ -124,49 +124,49 @@ extension Baseline {
 
   private static let grapevine: JSON = [
     "version": "0.5.0-dev",
-    "update_ms": ["p50": 4.38, "max": 5.95] as JSON,
-    "busy_update_ms": ["p50": 3.864, "max": 7.119] as JSON,
-    "kill_ms": ["p50": 15.939, "max": 18.403] as JSON,
+    "update_ms": ["p50": 4.431, "max": 6.314] as JSON,
+    "busy_update_ms": ["p50": 3.864, "max": 4.715] as JSON,
+    "kill_ms": ["p50": 15.984, "max": 18.403] as JSON,
     "silence_ms": ["p50": 2_320.556, "max": 2_335.375] as JSON,
-    "join_ms": 90.465,
-    "sync_ms": ["p50": 9.13, "max": 9.149] as JSON,
-    "idle": ["bytes_per_s": 126.439, "cpu_ms_per_s": 0.488] as JSON,
+    "join_ms": 121.259,
+    "sync_ms": ["p50": 12.996, "max": 15.059] as JSON,
+    "idle": ["bytes_per_s": 126.04, "cpu_ms_per_s": 0.527] as JSON,
     "busy": ["bytes_per_s": 8_820.501, "cpu_ms_per_s": 8.916] as JSON,
-    "memory_bytes": 1_696_048,
+    "memory_bytes": 1_669_248,
   ]
 
   fileprivate static let memberlist: JSON = [
     "version": "0.2.2",
     "update_ms": ["p50": 498.613, "max": 812.31] as JSON,
-    "busy_update_ms": ["p50": 1_031.861, "max": 1_429.477] as JSON,
-    "kill_ms": ["p50": 10_008.029, "max": 10_033.372] as JSON,
+    "busy_update_ms": ["p50": 765.666, "max": 1_661.649] as JSON,
+    "kill_ms": ["p50": 9_610.167, "max": 10_033.372] as JSON,
     "silence_ms": ["p50": 8_941.06, "max": 11_017.057] as JSON,
-    "join_ms": 791.006,
-    "sync_ms": ["p50": 80.775, "max": 87.804] as JSON,
-    "idle": ["bytes_per_s": 162.786, "cpu_ms_per_s": 1.677] as JSON,
+    "join_ms": 747.682,
+    "sync_ms": ["p50": 83.664, "max": 87.804] as JSON,
+    "idle": ["bytes_per_s": 162.786, "cpu_ms_per_s": 1.995] as JSON,
     "busy": ["bytes_per_s": 10_013.529, "cpu_ms_per_s": 13.268] as JSON,
-    "memory_bytes": 6_088_336,
+    "memory_bytes": 6_084_192,
   ]
 
   private static let erlang: JSON = [
     "version": "OTP 25",
-    "update_ms": ["p50": 4.705, "max": 5.609] as JSON,
+    "update_ms": ["p50": 4.705, "max": 7.353] as JSON,
     "busy_update_ms": ["p50": 3.777, "max": 4.117] as JSON,
-    "kill_ms": ["p50": 16.229, "max": 17.997] as JSON,
-    "silence_ms": ["p50": 64_966.286, "max": 66_637.094] as JSON,
+    "kill_ms": ["p50": 14.799, "max": 16.542] as JSON,
+    "silence_ms": ["p50": 64_943.745, "max": 66_614.509] as JSON,
     "join_ms": 5_049.105,
     "sync_ms": ["p50": 89.548, "max": 104.331] as JSON,
     "idle": ["bytes_per_s": 453.576, "cpu_ms_per_s": 0.437] as JSON,
     "busy": ["bytes_per_s": 9_282.335, "cpu_ms_per_s": 6.453] as JSON,
-    "memory_bytes": 28_111_136,
+    "memory_bytes": 28_130_512,
   ]
 
   private static let redis: JSON = [
     "version": "7.0.15",
     "update_ms": ["p50": 1.779, "max": 2.465] as JSON,
-    "busy_update_ms": ["p50": 2.234, "max": 2.699] as JSON,
+    "busy_update_ms": ["p50": 2.234, "max": 2.5] as JSON,
     "idle": ["bytes_per_s": 0, "cpu_ms_per_s": 0.036] as JSON,
-    "busy": ["bytes_per_s": 8_956.172, "cpu_ms_per_s": 3.19] as JSON,
+    "busy": ["bytes_per_s": 8_956.234, "cpu_ms_per_s": 3.19] as JSON,
     "memory_bytes": 291_856,
   ]
 
@@ -174,7 +174,7 @@ extension Baseline {
     "version": "-",
     "update_ms": ["p50": 1.403, "max": 2.144] as JSON,
     "busy_update_ms": ["p50": 1.351, "max": 1.646] as JSON,
-    "kill_ms": ["p50": 1.527, "max": 1.561] as JSON,
+    "kill_ms": ["p50": 1.809, "max": 1.875] as JSON,
     "idle": ["bytes_per_s": 0, "cpu_ms_per_s": 0] as JSON,
     "busy": ["bytes_per_s": 2_267.885, "cpu_ms_per_s": 1.868] as JSON,
     "memory_bytes": 135_040,
