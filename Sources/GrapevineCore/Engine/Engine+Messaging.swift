@@ -23,6 +23,7 @@ extension Engine {
     to names: [String],
     deadline: Instant,
     isNested: Bool = false,
+    context: [UInt8] = [],
     now: Instant
   ) throws(MessageRefusal) -> (id: CallID, members: [MemberID]) {
     tick(now)
@@ -33,6 +34,7 @@ extension Engine {
       to: names,
       deadline: deadline,
       isNested: isNested,
+      context: context,
       &node
     )
   }

@@ -47,11 +47,20 @@ final class MessageCluster {
     to nodes: [Int],
     on topic: String = "t",
     by node: Int = 0,
-    timeout: Duration = .seconds(20)
+    timeout: Duration = .seconds(20),
+    context: [UInt8] = []
   ) throws -> CallID {
     let names = nodes.map { "node-\($0)" }
     return try simulation.mutate(node) {
-      try $0.call(kind, text.payloadBytes, on: topic, to: names, deadline: $1 + timeout, now: $1).id
+      try $0.call(
+        kind,
+        text.payloadBytes,
+        on: topic,
+        to: names,
+        deadline: $1 + timeout,
+        context: context,
+        now: $1
+      ).id
     }
   }
 

@@ -20,8 +20,12 @@ package struct CallMessage: Sendable, Hashable {
   /// The milliseconds that the call had left when it was transmitted; zero in a response.
   var timeout: UInt32 = 0
   var payload: [UInt8]
+  /// The caller's trace context, which travels in the ``preamble``.
+  var context: [UInt8] = []
 
   static var headerSize: Int { 13 }
+  /// The maximum size of a trace context; a call travels without a larger one.
+  package static var contextSizeLimit: Int { 1_024 }
 
   var bytes: [UInt8] {
     var bytes: [UInt8] = []
@@ -31,6 +35,20 @@ package struct CallMessage: Sendable, Hashable {
     bytes.appendFixed(UInt64(timeout), size: 4)
     bytes += payload
     return bytes
+  }
+
+  /// The message that precedes a call with a context, or no bytes.
+  ///
+  /// To a node without preambles, it is the response to a call that the node never made.
+  var preamble: [UInt8] {
+    guard 1...Self.contextSizeLimit ~= context.count else { return [] }
+    return CallMessage(kind: .done, call: call, timeout: 1, payload: context).bytes
+  }
+
+  static func isPreamble(_ message: [UInt8]) -> Bool {
+    guard message.count <= headerSize + contextSizeLimit, let head = try? readHeader(message.span)
+    else { return false }
+    return head.kind == .done && head.timeout == 1
   }
 
   /// Overwrites the timeout of the encoded call that begins at `index`.
@@ -46,8 +64,13 @@ package struct CallMessage: Sendable, Hashable {
   }
 
   /// Decodes a message, reusing its buffer for the payload.
-  static func read(_ message: consuming [UInt8]) throws(MalformedDatagram) -> CallMessage {
+  static func read(_ message: consuming [UInt8], after preamble: [UInt8]) throws(MalformedDatagram)
+    -> CallMessage
+  {
     var call = try readHeader(message.span)
+    if !preamble.isEmpty, try readHeader(preamble.span).call == call.call {
+      call.context = Array(preamble[headerSize...])
+    }
     message.removeFirst(headerSize)
     call.payload = message
     return call

@@ -20,6 +20,8 @@ package struct IncomingCall: Sendable, Hashable {
   package let receivedAt: Instant
   /// The time at which the sender stops waiting.
   package let deadline: Instant
+  /// The sender's trace context, or no bytes.
+  package let context: [UInt8]
 
   /// The time that the call had left when it was received.
   package var timeout: TimeAmount { deadline.since(receivedAt) }

@@ -97,6 +97,7 @@ extension Messaging {
     to names: [String],
     deadline: Instant,
     isNested: Bool,
+    context: [UInt8],
     _ node: inout LocalNode
   ) throws(MessageRefusal) -> (id: CallID, members: [MemberID]) {
     defer { schedule() }
@@ -117,7 +118,8 @@ extension Messaging {
       kind: kind,
       call: node.instance &+ node.outbox.nextTicket(),
       timeout: CallMessage.timeout(for: deadline.since(node.clock)),
-      payload: payload
+      payload: payload,
+      context: context
     )
     try send(message, on: topic, to: keys, deadline: deadline, &node)
     courier.metrics.callsOut += keys.count
@@ -162,7 +164,11 @@ extension Messaging {
       message.bytes,
       on: topic,
       to: peers.map(Destination.member),
-      term: CallQueue.Term(deadline: deadline, call: isCall ? message.call : nil),
+      term: CallQueue.Term(
+        deadline: deadline,
+        call: isCall ? message.call : nil,
+        preamble: message.preamble
+      ),
       &node
     )
     if keys.contains(node.key) { deliver(message, on: topic, from: node.id, at: node.clock, &node) }
@@ -271,13 +277,13 @@ extension Messaging {
       node.emit(.message(.missed(count, topic: header.topic, sender: header.sender)))
     }
     for index in output.messages.indices {
-      let (bytes, time) = exchange(&output.messages[index], with: ([], .zero))
+      let (bytes, preamble, time) = exchange(&output.messages[index], with: ([], [], .zero))
       guard !header.isBroadcast else {
         deliver(ClusterMessage(sender: header.sender, topic: header.topic, payload: bytes), &node)
         continue
       }
       do {
-        let call = try CallMessage.read(consume bytes)
+        let call = try CallMessage.read(consume bytes, after: preamble)
         deliver(call, on: header.topic, from: header.sender, at: time, &node)
       } catch {
         node.metrics.drops[error.reason] += 1
@@ -306,7 +312,8 @@ extension Messaging {
         message: message,
         isQuestion: call.kind == .ask,
         receivedAt: node.clock,
-        deadline: arrival + .milliseconds(call.timeout)
+        deadline: arrival + .milliseconds(call.timeout),
+        context: call.context
       )
       if node.clock < incoming.deadline { node.emit(.message(.call(incoming))) }
       return

@@ -3,11 +3,17 @@
 /// A message in the log must be sent, because later ones build on its offset. Here it can still be
 /// skipped.
 struct CallQueue: Sendable {
-  /// How long somebody waits for a message.
+  /// How long somebody waits for a message, and what must precede it.
   struct Term: Sendable {
     let deadline: Instant
     /// The call, or nil for a response.
     let call: CallID?
+    /// A message that is sent or skipped together with the call, or no bytes.
+    let preamble: [UInt8]
+
+    var messageCount: Int { preamble.isEmpty ? 1 : 2 }
+    /// The bytes that the log needs in addition to those of the call or response.
+    var extraLength: Int { messageCount * MessageLog.lengthSize + preamble.count }
   }
 
   private var waiting: ArraySlice<(bytes: [UInt8], term: Term, queuedAt: Instant)> = []
@@ -18,6 +24,7 @@ struct CallQueue: Sendable {
   private var shedder: LoadShedder = LoadShedder()
   /// The bytes that the waiting messages would add to the log.
   private(set) var length: Int = 0
+  private(set) var count: Int = 0
   private(set) var skippedCount: UInt64 = 0
   /// The latest deadline of any response.
   private(set) var respondsUntil: Instant = .zero
@@ -25,13 +32,13 @@ struct CallQueue: Sendable {
   /// The bytes of a call in the log, up to the end of its timeout.
   private static var headSize: UInt64 { UInt64(MessageLog.lengthSize + CallMessage.headerSize) }
 
-  var count: Int { waiting.count }
   /// The memory that the waiting messages use, in bytes.
   var size: Int { length + count * (MessageLog.overhead - MessageLog.lengthSize) }
 
   mutating func append(_ bytes: [UInt8], _ term: Term, now: Instant) {
     waiting.append((bytes, term, now))
-    length += MessageLog.lengthSize + bytes.count
+    length += term.extraLength + bytes.count
+    count += term.messageCount
     guard let call = term.call else { return respondsUntil = max(respondsUntil, term.deadline) }
     wantedCalls.insert(call)
   }
@@ -45,6 +52,7 @@ struct CallQueue: Sendable {
         skipFirst()
         continue
       }
+      if !term.preamble.isEmpty { log.append(term.preamble, at: now) }
       if term.call != nil { logged.append((log.end.offset, term)) }
       log.append(bytes, at: now)
       removeFirst()
@@ -85,15 +93,19 @@ struct CallQueue: Sendable {
   }
 
   private mutating func skipFirst() {
-    if let call = waiting.first?.term.call { withdraw(call) }
-    skippedCount += 1
-    removeFirst()
+    let term = removeFirst()
+    if let call = term.call { withdraw(call) }
+    skippedCount += UInt64(term.messageCount)
   }
 
-  private mutating func removeFirst() {
+  @discardableResult
+  private mutating func removeFirst() -> Term {
     // A slice keeps its removed elements alive.
-    length -= MessageLog.lengthSize + exchange(&waiting[waiting.startIndex].bytes, with: []).count
-    waiting.removeFirst()
+    let size = exchange(&waiting[waiting.startIndex].bytes, with: []).count
+    let term = waiting.removeFirst().term
+    length -= term.extraLength + size
+    count -= term.messageCount
     if waiting.isEmpty { (waiting, shedder) = ([], LoadShedder()) }
+    return term
   }
 }

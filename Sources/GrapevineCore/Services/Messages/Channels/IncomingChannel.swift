@@ -7,12 +7,14 @@ struct IncomingChannel: Sendable, ScheduledChannel {
   /// The messages that a record completed, and the number of messages that were missed before them.
   struct Output {
     var missed: UInt64 = 0
-    var messages: [(bytes: [UInt8], startedAt: Instant)] = []
+    var messages: [(bytes: [UInt8], preamble: [UInt8], startedAt: Instant)] = []
   }
 
   private(set) var channel: Channel
   private var sender: MemberKey
   private var reassembly = Reassembly()
+  /// The preamble of the call that is about to arrive, or no bytes.
+  private var preamble: [UInt8] = []
   /// Whether this node knows its starting position in the channel.
   private var hasStarted: Bool
   /// Whether the channel has delivered or missed a message; only then can this node be a stand-in.
@@ -40,7 +42,7 @@ struct IncomingChannel: Sendable, ScheduledChannel {
     skip(to: bookmark.position, at: bookmark.reachedAt)
   }
 
-  var size: Int { channel.log.size + reassembly.size }
+  var size: Int { channel.log.size + reassembly.size + preamble.count }
   var dueAt: Instant { standIn?.dueAt ?? .never }
 }
 
@@ -127,13 +129,17 @@ extension IncomingChannel {
     do {
       while let message = try reassembly.next(limit: limit) {
         channel.log.append(message, at: node.clock)
-        output.messages.append((message, reassembly.startedAt))
+        if !isBroadcast, CallMessage.isPreamble(message) {
+          preamble = message
+        } else {
+          output.messages.append((message, exchange(&preamble, with: []), reassembly.startedAt))
+        }
       }
     } catch {
       node.metrics.drops[error.reason] += 1
       shrink(to: 0)
     }
-    guard output.missed > 0 || !output.messages.isEmpty else { return }
+    guard output.missed > 0 || !output.messages.isEmpty || !preamble.isEmpty else { return }
     hasDelivered = true
     // Members that keep up are at most one window apart, so a stand-in needs to retain only two
     // windows.
@@ -179,6 +185,7 @@ extension IncomingChannel {
   mutating func dropOptionalData() {
     channel.log.drop()
     reassembly.dropSegments()
+    preamble = []
   }
 
   private mutating func shrink(to limit: Int) {

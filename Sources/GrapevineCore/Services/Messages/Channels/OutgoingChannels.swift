@@ -47,10 +47,11 @@ struct OutgoingChannels: Sendable {
     let limit = node.configuration.messages.sendByteLimit + Self.responseReserve
     let isBareResponse = term != nil && term?.call == nil && bytes.count == CallMessage.headerSize
     if !isBareResponse || !fits(within: limit) {
-      let size = bytes.count + MessageLog.overhead
+      let overhead = (term?.messageCount ?? 1) * MessageLog.overhead + (term?.preamble.count ?? 0)
+      let size = bytes.count + overhead
       for id in channels { try ensureCapacity(for: size, in: id, &node) }
       if channels.contains(where: { (table[$0]?.size ?? 0) + size > Self.channelReserve }) {
-        try ensureTotalCapacity(for: bytes.count + channels.count * MessageLog.overhead, &node)
+        try ensureTotalCapacity(for: bytes.count + channels.count * overhead, &node)
       }
     }
     shared.add(size: bytes.count, to: channels, of: table)
