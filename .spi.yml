@@ -10,5 +10,6 @@ builder:
         - GrapevineEncryption
         - GrapevineSwiftLog
         - GrapevineSwiftMetrics
+        - GrapevineTracing
         - GrapevineServiceLifecycle
         - GrapevineEtcd

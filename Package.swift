@@ -37,6 +37,12 @@ let integrations: [Target] = [
     dependencies: ["Grapevine", product("Metrics", of: "swift-metrics", for: "SwiftMetrics")]
   ),
   .target(
+    name: "GrapevineTracing",
+    dependencies: [
+      "Grapevine", product("Tracing", of: "swift-distributed-tracing", for: "Tracing"),
+    ]
+  ),
+  .target(
     name: "GrapevineServiceLifecycle",
     dependencies: [
       "Grapevine", "GrapevineTransport",
@@ -227,6 +233,7 @@ let package = Package(
     .library(name: "GrapevineEncryption", targets: ["GrapevineEncryption"]),
     .library(name: "GrapevineSwiftLog", targets: ["GrapevineSwiftLog"]),
     .library(name: "GrapevineSwiftMetrics", targets: ["GrapevineSwiftMetrics"]),
+    .library(name: "GrapevineTracing", targets: ["GrapevineTracing"]),
     .library(name: "GrapevineServiceLifecycle", targets: ["GrapevineServiceLifecycle"]),
     .library(name: "GrapevineEtcd", targets: ["GrapevineEtcd"]),
     .library(name: "GrapevineGRPC", targets: ["GrapevineGRPC"]),
@@ -250,6 +257,7 @@ let package = Package(
       name: "ServiceLifecycle",
       description: "Adds NodeService; see docs/guides/integrations.md."
     ),
+    .trait(name: "Tracing", description: "Traces send and ask; see docs/guides/integrations.md."),
     .trait(name: "Etcd", description: "Adds EtcdLockStore; see docs/guides/integrations.md."),
     .trait(name: "GRPC", description: "Adds GossipService; see docs/guides/transports.md."),
     .default(enabledTraits: []),
@@ -259,6 +267,7 @@ let package = Package(
     .package(url: "https://github.com/apple/swift-crypto.git", from: "4.0.0"),
     .package(url: "https://github.com/apple/swift-log.git", from: "1.16.0"),
     .package(url: "https://github.com/apple/swift-metrics.git", from: "2.13.0"),
+    .package(url: "https://github.com/apple/swift-distributed-tracing.git", from: "1.7.0"),
     .package(url: "https://github.com/swift-server/swift-service-lifecycle.git", from: "2.13.0"),
     .package(url: "https://github.com/grpc/grpc-swift-2.git", from: "2.4.0"),
     .package(url: "https://github.com/grpc/grpc-swift-nio-transport.git", from: "2.9.0"),

@@ -54,7 +54,7 @@ build_optimized() {
 # Users' programs on today's library. They are copied, because older examples have the same names.
 build_consumers() {
   local programs=(Worker Members Messengers Correspondent Fenced)
-  build_programs "$PWD" .build "${programs[@]}"
+  TRACED=1 build_programs "$PWD" .build "${programs[@]}"
   built --package-path Tests/Consumer --scratch-path .build "${another_package[@]}" \
     --product ShardWorker
   install -Dt "$consumers" "${programs[@]/#/.build/debug/}" .build/debug/ShardWorker
@@ -121,7 +121,7 @@ unsanitized='^GrapevineTests\.(Link|TunnelLink|BrokenLink|NameService|Advertise|
 unsanitized+='|Size|AddressChange|Exhaustion|Clock|SocketOutage|HardenedService|Load'
 unsanitized+='|Kill|Pause)Tests|EncryptionTests/Rotation|ViewModelTests'
 
-traits=(Encryption SwiftLog SwiftMetrics ServiceLifecycle Etcd GRPC)
+traits=(Encryption SwiftLog SwiftMetrics Tracing ServiceLifecycle Etcd GRPC)
 # This build saves minutes without an index and debug information.
 lean=(-debug-info-format none --disable-index-store "${another_package[@]}")
 integrations=.build-traits/debug

@@ -1,4 +1,4 @@
-# Catches faults of the traits for swift-log, swift-metrics and swift-service-lifecycle.
+# Catches faults of the traits for logs, metrics, traces and service groups.
 source .ci/lib/builds.sh
 
 once build_integrations

@@ -19,6 +19,7 @@ grpc=(
 brings Encryption swift-{asn1,crypto}
 brings SwiftLog swift-log
 brings SwiftMetrics swift-metrics
+brings Tracing swift-distributed-tracing
 brings ServiceLifecycle swift-{async-algorithms,collections,log,service-lifecycle}
 brings Etcd "${grpc[@]}"
 brings GRPC "${grpc[@]}"

@@ -2,7 +2,8 @@
 # site in .build/ci/docs/site. The stage `traits` checks the parts that need a trait.
 source .ci/lib/pages.sh
 
-modules=(Grapevine{Foundation,Testing,Encryption,SwiftLog,SwiftMetrics,ServiceLifecycle,Etcd,GRPC})
+modules=(Grapevine{Foundation,Testing,Encryption,SwiftLog,SwiftMetrics,Tracing})
+modules+=(Grapevine{ServiceLifecycle,Etcd,GRPC})
 for module in "${modules[@]}"; do
   built --target "$module"
 done

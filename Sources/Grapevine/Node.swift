@@ -74,8 +74,13 @@ public final class Node: Sendable {
     )
     let journal = configuration.statusPage.isOn ? ChangeJournal() : nil
     statusRoutes = journal.map { StatusRoutes(journal: $0, isReady: configuration.isReady) }
-    hub = NodeHub(name: name, log: log, peerPublisher: peerPublisher, journal: journal) {
-      [seedRefresher] in
+    hub = NodeHub(
+      name: name,
+      log: log,
+      peerPublisher: peerPublisher,
+      journal: journal,
+      tracer: configuration.callTracer
+    ) { [seedRefresher] in
       seedRefresher.handlePeerLoss()
     }
     let id = MemberID(
@@ -109,6 +114,11 @@ public final class Node: Sendable {
     } catch {
       throw NodeError(error, value: configuration.bind)
     }
+    try startBackgroundWork()
+    logStart(configuration, trimmedSettings)
+  }
+
+  private func startBackgroundWork() throws(NodeError) {
     peerPublisher.start(runtime: runtime, thread: loop.delivery)
     observeSealingKeys()
     if let rings = hub.rings {
@@ -122,7 +132,6 @@ public final class Node: Sendable {
       stop()
       throw NodeError(error, value: name)
     }
-    logStart(configuration, trimmedSettings)
   }
 
   private func logStart(

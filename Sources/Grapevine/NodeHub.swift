@@ -62,6 +62,7 @@ final class NodeHub: Sendable {
     log: NodeLog,
     peerPublisher: PeerPublisher,
     journal: ChangeJournal?,
+    tracer: (any CallTracer)?,
     onPeerLost: @escaping @Sendable () -> Void
   ) {
     self.name = name
@@ -72,7 +73,8 @@ final class NodeHub: Sendable {
     self.peerPublisher = peerPublisher
     self.journal = journal
     rings = journal == nil ? nil : RingMonitor()
-    messages = MessageRouter(topics: journal == nil ? nil : TopicTable(), failures: failures)
+    let topics = journal == nil ? nil : TopicTable()
+    messages = MessageRouter(topics: topics, tracer: tracer, failures: failures)
     self.onPeerLost = onPeerLost
   }
 

@@ -5,6 +5,7 @@ import GrapevineGRPC
 import GrapevineServiceLifecycle
 import GrapevineSwiftLog
 import GrapevineSwiftMetrics
+import GrapevineTracing
 
 // What the compiler says where a trait is off. `.ci/run examples` has it check that it finds the
 // errors that are noted here, and no others.
@@ -42,6 +43,7 @@ func lock(_ node: Node) async throws {
 
 func configure(_ configuration: inout Node.Configuration, secret: String) throws {
   configuration.logSink = SwiftLogSink(Logger())  // expected-error {{enable the trait "SwiftLog"}}
+  configuration.tracer = nil  // expected-error {{enable the trait "Tracing"}}
   configuration.sealer = try Keyring(  // expected-error {{enable the trait "Encryption"}}
     SealingKey(hexadecimal: secret)  // expected-error {{enable the trait "Encryption"}}
   )

@@ -4,7 +4,7 @@ import PackageDescription
 // Uses all traits as a user's package would. It is one package, so that the stages `bridges`,
 // `etcd`, `grpc` and `services` share one build.
 let traits: Set<Package.Dependency.Trait> = [
-  "Encryption", "SwiftLog", "SwiftMetrics", "ServiceLifecycle", "Etcd", "GRPC",
+  "Encryption", "SwiftLog", "SwiftMetrics", "Tracing", "ServiceLifecycle", "Etcd", "GRPC",
 ]
 
 let etcd: [Target.Dependency] = products(of: "Grapevine", "Grapevine", "GrapevineEtcd")
@@ -19,10 +19,13 @@ let lifecycle: [Target.Dependency] =
   + products(of: "swift-log", "Logging")
   + products(of: "swift-service-lifecycle", "ServiceLifecycle", "UnixSignals")
 let bridges: [Target.Dependency] =
-  products(of: "Grapevine", "Grapevine", "GrapevineSwiftLog", "GrapevineSwiftMetrics")
+  products(of: "Grapevine", "GrapevineSwiftLog", "GrapevineSwiftMetrics")
   + products(of: "swift-log", "InMemoryLogging")
   + products(of: "swift-metrics", "MetricsTestKit")
   + products(of: "swift-service-lifecycle", "ServiceLifecycleTestKit")
+let tracing: [Target.Dependency] =
+  products(of: "Grapevine", "Grapevine", "GrapevineTracing")
+  + products(of: "swift-distributed-tracing", "InMemoryTracing", "Tracing")
 let hummingbird: [Target.Dependency] =
   products(of: "Grapevine", "Grapevine", "GrapevineTesting")
   + products(of: "hummingbird", "Hummingbird", "HummingbirdHTTP2")
@@ -30,7 +33,8 @@ let hummingbird: [Target.Dependency] =
   + products(of: "async-http-client", "AsyncHTTPClient")
 
 let strict: [Target] = [
-  .testTarget(name: "BridgeTests", dependencies: bridges + lifecycle, path: "Bridges"),
+  .testTarget(name: "BridgeTests", dependencies: bridges + lifecycle + tracing, path: "Bridges"),
+  .executableTarget(name: "TracedNode", dependencies: tracing, path: "TracedNode"),
   .testTarget(name: "EtcdTests", dependencies: etcd, path: "Etcd/Tests"),
   .executableTarget(name: "Worker", dependencies: etcd, path: "Etcd/Worker"),
   .testTarget(
@@ -52,6 +56,7 @@ let package = Package(
     .package(name: "Grapevine", path: Context.environment["GRAPEVINE"] ?? "../..", traits: traits),
     .package(url: "https://github.com/apple/swift-async-algorithms.git", from: "1.0.0"),
     .package(url: "https://github.com/apple/swift-certificates.git", from: "1.14.0"),
+    .package(url: "https://github.com/apple/swift-distributed-tracing.git", from: "1.7.0"),
     .package(url: "https://github.com/apple/swift-log.git", from: "1.16.0"),
     .package(url: "https://github.com/apple/swift-metrics.git", from: "2.13.0"),
     .package(url: "https://github.com/apple/swift-nio-extras.git", from: "1.30.0"),

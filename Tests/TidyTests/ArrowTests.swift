@@ -56,6 +56,7 @@ private let arrows = [
   ),
   Arrow("Sources/GrapevineSwiftLog", ["Grapevine", "Logging"]),
   Arrow("Sources/GrapevineSwiftMetrics", ["Grapevine", "Metrics"]),
+  Arrow("Sources/GrapevineTracing", ["Grapevine", "Tracing"]),
   Arrow(
     "Sources/GrapevineServiceLifecycle",
     ["Grapevine", "GrapevineTransport", "Logging", "ServiceLifecycle"]

@@ -57,7 +57,9 @@ private let sharedState: String = "Replication/State/"
   }
 
   /// CI compiles the traits together, so each must leave the other modules as they are.
-  @Test(arguments: ["Encryption", "SwiftLog", "SwiftMetrics", "ServiceLifecycle", "Etcd", "GRPC"])
+  @Test(arguments: [
+    "Encryption", "SwiftLog", "SwiftMetrics", "Tracing", "ServiceLifecycle", "Etcd", "GRPC",
+  ])
   func `tests for a trait only in the module of that trait`(trait: String) {
     let homes = ["Grapevine\(trait)"] + (trait == "Encryption" ? ["GrapevineCommand"] : [])
     for file in SourceTree.swiftFiles(under: "Sources")

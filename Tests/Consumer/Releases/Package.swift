@@ -20,7 +20,8 @@ let package = Package(
       },
       path: ".",
       exclude: files.filter { $0 != file },
-      sources: [file]
+      sources: [file],
+      swiftSettings: Context.environment["TRACED"] == nil ? [] : [.define("TRACED")]
     )
   }
 )

@@ -2,13 +2,37 @@
 //
 //   OLD/Correspondent first | NEW/Correspondent second
 import Glibc
-import Grapevine
+
+#if TRACED
+  @testable import Grapevine
+  @testable import GrapevineCore
+
+  /// Adds a trace context to each call, which the older release must ignore.
+  struct FixedContext: CallTracer, CallSpan {
+    func startSpan(_: CallMessage.Kind, on _: String, to _: CallDestination) -> (
+      span: any CallSpan, context: [UInt8]
+    ) {
+      (self, Array("trace\07\0".utf8))
+    }
+    func trace(_: IncomingCall, _ handler: nonisolated(nonsending) () async -> CallResponse) async
+      -> CallResponse
+    {
+      await handler()
+    }
+    func end(failure: (any Error)?) {}
+  }
+#else
+  import Grapevine
+#endif
 
 let isFirst = CommandLine.arguments.last == "first"
 let (name, other) = isFirst ? ("first", "second") : ("second", "first")
 var configuration = Node.Configuration()
 configuration.name = name
 configuration.bind = "127.0.0.1:0"
+#if TRACED
+  configuration.callTracer = FixedContext()
+#endif
 let node = try Node(configuration)
 let (broadcasts, letters) = (try node.messages("from \(other)"), try node.messages("letter"))
 try node.answer("echo") { $0.payload }

@@ -116,6 +116,8 @@ extension Node {
     /// By default, warnings and errors go to standard error.
     public var logSink: (any LogSink)? = StandardErrorSink(minimumLevel: .warning)
 
+    package var callTracer: (any CallTracer)?
+
     /// The maximum number of events queued for one watcher or event stream; 1 to 16,777,216.
     ///
     /// Further events are dropped, and the watcher gets the number of missed events and a snapshot

@@ -46,10 +46,12 @@ final class MessageRouter: Sendable {
   let progress = Waiters()
   /// The per-topic counters, or nil if the node has no status page.
   let topics: TopicTable?
+  let tracer: (any CallTracer)?
   private let failures: FailureLog
   private let state = Locked(State())
 
-  init(topics: TopicTable?, failures: FailureLog) {
+  init(topics: TopicTable?, tracer: (any CallTracer)?, failures: FailureLog) {
+    self.tracer = tracer
     self.failures = failures
     self.topics = topics
   }

@@ -30,10 +30,18 @@ extension Node {
     onMissed: (@Sendable (_ count: Int) async -> Void)? = nil
   ) throws(NodeError) -> WatchToken {
     let messages = try messages(topic)
-    let task = Task { [log] in
-      for await notice in messages {
+    let task = Task { [log, tracer = hub.messages.tracer] in
+      while let (notice, call) = await messages.next() {
         switch notice {
-        case .message(let message): await handler(message)
+        case .message(let message):
+          if let tracer, let call {
+            _ = await tracer.trace(call) {
+              await handler(message)
+              return .accepted
+            }
+          } else {
+            await handler(message)
+          }
         case .missed(let count):
           guard await onMissed?(count) == nil else { continue }
           log.write(.warning, "a receiver missed messages", ["topic": topic, "missed": "\(count)"])

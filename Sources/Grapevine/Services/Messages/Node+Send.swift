@@ -103,11 +103,18 @@ extension Node {
       deadline: MonotonicClock.now() + timeout,
       whenFull: whenFull
     )
-    let pending = try await sender.start(call) { [watcherQueueByteLimit] id, members in
-      let pending = PendingCall(id: id, members: members, byteLimit: watcherQueueByteLimit)
-      return (.group(pending), pending)
+    let trace = hub.messages.tracer?.startSpan(.ask, on: topic, to: .members(call.recipients))
+    let limit = watcherQueueByteLimit
+    do {
+      let pending = try await sender.start(call, context: trace?.context ?? []) { id, members in
+        let pending = PendingCall(id: id, members: members, byteLimit: limit, span: trace?.span)
+        return (.group(pending), pending)
+      }
+      return Answers(pending, router: hub.messages)
+    } catch {
+      trace?.span.end(failure: error)
+      throw error
     }
-    return Answers(pending, router: hub.messages)
   }
 
   /// Waits until all live members have acknowledged this node's messages; false after `limit`.

@@ -12,7 +12,10 @@ extension Node {
 
     init(_ call: PendingCall, router: MessageRouter) {
       self.call = call
-      lifetime = Lifetime { router.cancel(call.id) }
+      lifetime = Lifetime {
+        router.cancel(call.id)
+        call.endSpan()
+      }
     }
 
     /// The members that were asked, sorted by name.

@@ -33,16 +33,21 @@ extension Node {
       public mutating func next(
         isolation actor: isolated (any Actor)? = #isolation
       ) async -> ClusterMessage.Notice? {
-        defer { withExtendedLifetime(messages.lifetime) {} }
-        while let item = await messages.router.next(of: messages.listener) {
-          switch item {
-          case .missed(let count): return .missed(count: count)
-          case .element((let message, let send)):
-            if send?.isAccepted ?? true { return .message(message) }
-          }
-        }
-        return nil
+        await messages.next()?.notice
       }
+    }
+
+    /// Returns the next notice, with its call if it came from a `send`.
+    func next() async -> (notice: ClusterMessage.Notice, call: IncomingCall?)? {
+      defer { withExtendedLifetime(lifetime) {} }
+      while let item = await router.next(of: listener) {
+        switch item {
+        case .missed(let count): return (.missed(count: count), nil)
+        case .element((let message, let send)):
+          if send?.isAccepted ?? true { return (.message(message), send?.call) }
+        }
+      }
+      return nil
     }
   }
 }

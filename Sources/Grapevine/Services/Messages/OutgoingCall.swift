@@ -16,8 +16,15 @@ struct OutgoingCall: Sendable {
 extension MessageSender {
   /// Makes a call to one member, and returns its response.
   func response(to call: OutgoingCall) async throws(NodeError) -> ClusterMessage {
+    try await traced(call.kind, on: call.topic, to: .members(call.recipients)) {
+      context throws(NodeError) in try await response(to: call, context: context)
+    }
+  }
+
+  /// Makes a call that already has a span.
+  func response(to call: OutgoingCall, context: [UInt8]) async throws(NodeError) -> ClusterMessage {
     let promise = Promise<MessageRouter.Outcome?>()
-    let (id, members) = try await start(call) { (.single(promise), ($0, $1)) }
+    let (id, members) = try await start(call, context: context) { (.single(promise), ($0, $1)) }
     switch await OpenQuestion.waiting({ await promise.value { promise.fulfill(nil) } }) {
     case .success(let message): return message
     case .failure(let failure): throw error(for: failure, on: call.topic)
@@ -31,6 +38,7 @@ extension MessageSender {
   /// Starts a call, whose outcomes go to the caller that `makeCaller` returns.
   func start<Value: Sendable>(
     _ call: OutgoingCall,
+    context: [UInt8],
     _ makeCaller: @escaping @Sendable (CallID, [MemberID]) -> (MessageRouter.Caller, Value)
   ) async throws(NodeError) -> Value {
     // A holder limits the requests for each key. Under `callLimit`, one stuck key would block all.
@@ -52,6 +60,7 @@ extension MessageSender {
         to: call.recipients,
         deadline: call.deadline,
         isNested: kind != .call,
+        context: context,
         now: now
       )
       let (caller, value) = makeCaller(id, members)

@@ -5,6 +5,7 @@ import GrapevineTransport
 final class PendingCall: Sendable {
   private struct State {
     var waiting: Set<MemberID>
+    var span: (any CallSpan)?
     var failures: [ClusterMessage.Failure] = []
     /// Whether the last reader was cancelled, so that queued answers may never be read.
     var isInterrupted = false
@@ -16,11 +17,11 @@ final class PendingCall: Sendable {
   let answers: Inbox<ClusterMessage>
   private let state: Locked<State>
 
-  init(id: CallID, members: [MemberID], byteLimit: Int) {
+  init(id: CallID, members: [MemberID], byteLimit: Int, span: (any CallSpan)?) {
     self.id = id
     self.members = members.sorted()
     answers = Inbox(limit: members.count, byteLimit: byteLimit)
-    state = Locked(State(waiting: Set(members)))
+    state = Locked(State(waiting: Set(members), span: span))
   }
 
   var unanswered: [ClusterMessage.Failure] {
@@ -36,8 +37,15 @@ final class PendingCall: Sendable {
   func next() async -> ClusterMessage? {
     let item = await OpenQuestion.waiting { await answers.next() }
     state.withLock { $0.isInterrupted = item == nil && Task.isCancelled }
-    guard case .element(let answer)? = item else { return nil }
-    return answer
+    if case .element(let answer)? = item { return answer }
+    endSpan()
+    return nil
+  }
+
+  /// Ends the call's span, unless it has ended.
+  func endSpan() {
+    let (span, failure) = state.withLock { ($0.span.take(), $0.failures.first) }
+    span?.end(failure: failure)
   }
 
   /// Records a member's outcome, and returns whether all recipients now have an outcome.

@@ -123,7 +123,10 @@ extension Responder {
   private func answer(_ question: OpenQuestion, _ handler: Handler) async {
     let call = question.call
     if MonotonicClock.now() < call.deadline, !sender.hub.isClosed {
-      let response = await OpenQuestion.$current.withValue(question) { await handler(question) }
+      let response = await OpenQuestion.$current.withValue(question) {
+        guard let tracer = sender.hub.messages.tracer else { return await handler(question) }
+        return await tracer.trace(call) { await handler(question) }
+      }
       await sender.respond(response, to: call)
     }
     let isLate = MonotonicClock.now() >= call.deadline

@@ -106,18 +106,23 @@ extension Node {
       )
     }
     let body = try question.base.request.encode(request, for: question.name)
-    let call = ShardCall(
-      node: self,
-      topic: question.name,
-      shard: question.shard(of: key),
-      request: ShardRequest(
-        shardCount: question.shardCount,
-        key: key,
-        depth: ShardRequest.nextDepth,
-        body: body
-      ),
-      deadline: MonotonicClock.now() + timeout
-    )
-    return try decode(await call.run(), answering: question.base)
+    let shard = question.shard(of: key)
+    let answer = try await sender.traced(.ask, on: question.name, to: .shard(shard)) {
+      context throws(NodeError) in
+      try await ShardCall(
+        node: self,
+        topic: question.name,
+        shard: shard,
+        request: ShardRequest(
+          shardCount: question.shardCount,
+          key: key,
+          depth: ShardRequest.nextDepth,
+          body: body
+        ),
+        deadline: MonotonicClock.now() + timeout,
+        traceContext: context
+      ).run()
+    }
+    return try decode(answer, answering: question.base)
   }
 }

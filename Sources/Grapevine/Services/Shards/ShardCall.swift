@@ -13,6 +13,7 @@ struct ShardCall {
   let shard: String
   let request: ShardRequest
   let deadline: Instant
+  let traceContext: [UInt8]
 
   private var holder: MemberID? { node.holder(of: shard, inRing: topic)?.id }
 
@@ -43,7 +44,8 @@ struct ShardCall {
       var obstacle: String?
       if let asked {
         do throws(NodeError) {
-          return try unwrap(await node.sender.response(to: call(to: asked)))
+          let reply = try await node.sender.response(to: call(to: asked), context: traceContext)
+          return try unwrap(reply)
         } catch {
           let isRefused = error.code == .sendFailed && !error.mayHaveBeenHandled
           guard isRefused || error.code == .unknownMember else { throw error }
