@@ -46,6 +46,7 @@ package struct HandOver: Sendable {
     var header = RingAnnouncement.Header(rules: rules.fingerprint, isReady: false)
     header.usesMajority = rules.majorityOf != nil
     header.prefersNewest = rules.evenKeyCount == 1
+    if rules.loadsKeys { header.shardCount = UInt64(rules.evenKeyCount) }
     announcer = Announcer(header, ringName: rules.prefix, sizeLimit: valueSizeLimit)
     finishInput()
   }

@@ -58,6 +58,7 @@ extension ClusterView {
     json.add("name", ring.name)
     json.add("id", ring.scope.digits)
     json.add("election", ring.election)
+    json.add("shardCount", ring.shardCount)
     json.add("isMember", ring.membership != nil)
     json.add("members", each: Array(members.indices)) { json, index in
       json.add("name", members[index].id.name)
@@ -80,12 +81,19 @@ extension ClusterView {
 extension RingMonitor.Ring {
   fileprivate var election: String? { name.flatMap(Node.election(ofRing:)) }
 
+  /// The number of shards, or zero if the ring isn't known to be a service.
+  fileprivate var shardCount: Int {
+    Int(history.members.compactMap(\.header?.shardCount).max() ?? 0)
+  }
+
   /// The keys whose names are known; announcements only carry hashes.
   ///
   /// An election's only key is the election's name.
   fileprivate var knownKeys: [RingKey] {
-    guard let name, let election else { return membership?.keys() ?? [] }
-    return [RingKey(election, prefix: name)]
+    guard let name else { return [] }
+    if let election { return [RingKey(election, prefix: name)] }
+    guard shardCount > 0 else { return membership?.keys() ?? [] }
+    return (0..<shardCount).map { RingKey(ShardRequest.name(ofShard: $0, in: name), prefix: name) }
   }
 }
 

@@ -43,6 +43,8 @@ package struct RingAnnouncement: Hashable, Sendable {
     package var prefersNewest: Bool = false
     /// The seconds that the member's longest load has taken, rounded up; zero if it has had none.
     package var loadSeconds: UInt64 = 0
+    /// The number of shards, for display; zero unless the ring belongs to a sharded service.
+    package var shardCount: UInt64 = 0
 
     package init(rules: UInt64, isReady: Bool) {
       self.rules = rules
@@ -111,14 +113,16 @@ extension RingAnnouncement {
     remaining -= Self.write(&queued, atMost: remaining, to: &value)
     Self.write(&held, atMost: remaining, to: &value)
     if !held.isEmpty || header.isTruncated { value[flags] |= Self.truncatedFlag }
-    var place: [UInt8] = []
-    if header.place > 0 || header.loadSeconds > 0 { place.appendVarint(header.place) }
-    if header.loadSeconds > 0 { place.appendVarint(header.loadSeconds) }
-    let room = min(sizeLimit - value.count - place.count - 1, Int(UInt8.max))
-    if let name = name?.utf8, name.count <= room {
-      return value + [UInt8(name.count)] + name + place
+    var tail: [UInt8] = []
+    for number in [header.place, header.loadSeconds, header.shardCount] {
+      tail.appendVarint(number)
     }
-    return place.isEmpty || room < 0 ? value : value + [0] + place
+    while tail.last == 0 { tail.removeLast() }
+    let room = min(sizeLimit - value.count - tail.count - 1, Int(UInt8.max))
+    if let name = name?.utf8, name.count <= room {
+      return value + [UInt8(name.count)] + name + tail
+    }
+    return tail.isEmpty || room < 0 ? value : value + [0] + tail
   }
 
   /// Encodes the changes since the last announcement.
@@ -181,6 +185,9 @@ extension RingAnnouncement {
     if bytes.count == size { name = String(validating: bytes, as: UTF8.self) }
     header.place = (try? reader.varint(value.span)) ?? 0
     header.loadSeconds = (try? reader.varint(value.span)) ?? 0
+    if let count = try? reader.varint(value.span), count <= Self.lockLimit {
+      header.shardCount = count
+    }
   }
 
   /// Reads ``Header/usesMajority`` without decoding the lists.

@@ -29,12 +29,21 @@ struct RingAnnouncementTests {
     #expect(RingAnnouncement(plain + [1, 0x72, 3, 9]) == loaded)
   }
 
+  @Test func `a number of shards above the limit is ignored`() {
+    var service = announcement([.held])
+    let plain = service.encoded(sizeLimit: 100)
+    (service.name, service.header.shardCount) = ("r", 4_096)
+    #expect(service.encoded(sizeLimit: 100) == plain + [1, 0x72, 0, 0, 0x80, 0x20])
+    #expect(RingAnnouncement(plain + [1, 0x72, 0, 0, 0x80, 0x20]) == service)
+    #expect(RingAnnouncement(plain + [1, 0x72, 0, 0, 0x81, 0x20])?.header.shardCount == 0)
+  }
+
   @Test func `the ring's name is appended if it fits`() {
     let plain = announcement([.held]).encoded(sizeLimit: 100)
     var named = announcement([.held])
     named.name = "é"
     #expect(named.encoded(sizeLimit: 100) == plain + [2, 0xC3, 0xA9])
-    #expect(RingAnnouncement(plain + [2, 0xC3, 0xA9, 0, 0, 9]) == named)
+    #expect(RingAnnouncement(plain + [2, 0xC3, 0xA9, 0, 0, 0, 9]) == named)
     #expect(RingAnnouncement(plain + [1, 0xC3]) == announcement([.held]))
     for (size, limit) in [(256, 1_000), (100 - plain.count, 100)] {
       named.name = String(repeating: "x", count: size)

@@ -59,6 +59,23 @@ import Testing
     try await shows(b, "/locks", #""rings":[]"#)
   }
 
+  @Test(arguments: [nil, 3])
+  func `Every node names the shards of a service, with or without holders`(size: Int?) async throws
+  {
+    let (a, b) = try (makePage("a"), makePage("b"))
+    try await b.join([a.address.description])
+    let carts = ClusterQuestion<Int, Int>("carts").sharded(into: 3)
+    let server = Task { try await a.serve(carts, majorityOf: size, load: { _ in }, answer: { $2 }) }
+    defer { server.cancel() }
+    let state = size == nil ? #""state":"held","holder":"a""# : #""state":"unheld""#
+    try await eventually("all shards have \(state)") {
+      page("/locks", of: b).ranges(of: state).count == 3
+    }
+    for part in [#""shardCount":3"#, #""key":"carts-0""#, #""key":"carts-2""#] {
+      #expect(page("/locks", of: b).contains(part))
+    }
+  }
+
   @Test func `Beyond 256 rings, empty rings are evicted to show new ones`() async throws {
     let (a, b) = try (makePage("a"), makePage("b"))
     try await b.join([a.address.description])

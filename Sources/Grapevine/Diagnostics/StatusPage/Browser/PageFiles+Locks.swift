@@ -56,14 +56,15 @@ extension PageFiles {
     }
     function showRing(card, ring) {
       card.ring = ring;
-      write(card.querySelector("h2"), `Ring ${nameOf(ring, "name")}`);
+      const kind = ring.shardCount ? "Service" : "Ring";
+      write(card.querySelector("h2"), `${kind} ${nameOf(ring, "name")}`);
       const words = { held: "held", moving: "moving", unheld: "without a holder" };
       for (const state of keyStates) {
         const count = ring.keys.filter(key => key.state === state).length;
         set(write(card.querySelector(`b.${state}`), `${number(count)} ${words[state]}`),
           { "data-count": count });
       }
-      card.querySelector(".outside").hidden = ring.isMember;
+      card.querySelector(".outside").hidden = ring.isMember || ring.shardCount > 0;
       showShares(card.querySelector(".shares"), ring);
       showKeys(card);
     }
