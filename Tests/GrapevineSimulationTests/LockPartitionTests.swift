@@ -10,8 +10,11 @@ private struct Ring {
   let simulation: Simulation = Simulation(seed: 1, checking: .limits)
 
   /// Starts one node for each value of `majorityOf`.
-  init(_ sizes: [Int?], _ configure: (Int, inout GossipConfiguration) -> Void = { _, _ in }) throws
-  {
+  init(
+    _ sizes: [Int?],
+    isElection: Bool = false,
+    _ configure: (Int, inout GossipConfiguration) -> Void = { _, _ in }
+  ) throws {
     (simulation.checksFalsePositives, simulation.checksLocks) = (false, false)
     for (node, size) in sizes.enumerated() {
       var configuration = GossipConfiguration()
@@ -21,7 +24,8 @@ private struct Ring {
       var header = RingAnnouncement.Header(rules: 0, isReady: true)
       header.usesMajority = size != nil
       let value = RingAnnouncement(header, locks: []).encoded(sizeLimit: 100)
-      let terms = RingTerms(drain: .seconds(10), majorityOf: size)
+      var terms = RingTerms(drain: .seconds(10), majorityOf: size)
+      terms.isElection = isElection
       try simulation.mutate(node) { try $0.joinRing(scope, terms, announcing: value, now: $1) }
     }
     try run(6)
@@ -67,6 +71,35 @@ private struct Ring {
     ring.simulation.healAll()
     try ring.run(25)
     #expect(ring.holders == [0] && ring.epoch(at: 0) == epoch)
+  }
+
+  @Test(arguments: [3, 5, 9])
+  func `a deaf leader steps down, and stands again when it hears a member`(count: Int) throws {
+    let ring = try Ring(Array(repeating: nil, count: count), isElection: true)
+    try ring.claim(at: 0)
+    ring.simulation.partitionOneWay(from: Array(1..<count), to: [0])
+    try ring.run(45)
+    #expect(ring.holders == [])
+    try ring.claim(at: 0, for: 40)
+    #expect(ring.holders == [])
+    ring.simulation.healAll()
+    try ring.run(20)
+    #expect(ring.holders == [0])
+  }
+
+  @Test(arguments: [(2, [0], 30), (5, [0, 1], 30), (3, [0], 0)])
+  func `a leader stays in a cluster of two, beside another member, or without the wait`(
+    count: Int,
+    side: [Int],
+    wait: Int
+  ) throws {
+    let ring = try Ring(Array(repeating: nil, count: count), isElection: true) {
+      $1.minorityWait = .seconds(wait)
+    }
+    try ring.claim(at: 0)
+    ring.simulation.isolate(side)
+    try ring.run(60)
+    #expect(ring.holders == [0])
   }
 
   @Test func `processes that end cause no wait`() throws {

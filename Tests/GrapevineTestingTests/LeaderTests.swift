@@ -187,8 +187,8 @@ private final class LeaderLog: LogSink {
   {
     try await withTestCluster(size: 3) { cluster in
       stand(in: cluster)
-      let first = try cluster.node(named: try await agreedLeader(in: cluster))
-      cluster.cut([first])
+      let first = try await agreedLeader(in: cluster)
+      cluster.cut([try #require(cluster.nodes.first { $0.name != first })])
       func leaders() -> Set<String?> { Set(cluster.nodes.map { $0.leader(of: "cron")?.name }) }
       try await cluster.until(leaders(), timeout: testTimeout) {
         $0.count == 2 && !$0.contains(nil)

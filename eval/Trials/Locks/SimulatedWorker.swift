@@ -88,7 +88,8 @@ extension SimulatedWorker {
     )
     handOver.update(snapshot, now: now)
     let first = handOver.firstAnnouncement()
-    let terms = RingTerms(drain: trial.drain, majorityOf: trial.rules.majorityOf)
+    var terms = RingTerms(drain: trial.drain, majorityOf: trial.rules.majorityOf)
+    terms.isElection = trial.isElection
     simulation.mutate(node) { engine, now in
       try? engine.joinRing(HandOverTrial.scope, terms, announcing: first, now: now)
     }

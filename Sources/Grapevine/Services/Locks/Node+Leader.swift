@@ -64,8 +64,8 @@ extension Node {
 
   /// Calls ``lead(_:majorityOf:drain:store:_:)`` without a majority.
   ///
-  /// **During a long network partition each side has its own leader**, unless `store` keeps the
-  /// lock in etcd.
+  /// **During a long network partition each side can have its own leader**, unless `store` keeps
+  /// the lock in etcd.
   public func lead(
     _ name: String,
     drain: Duration = .seconds(10),

@@ -11,6 +11,7 @@ package struct RingTerms: Sendable {
   let majorityOf: Int?
   /// Whether the engine grants the locks, and not another store.
   package var usesEngine: Bool = true
+  package var isElection: Bool = false
 
   /// The maximum value of ``majorityOf``.
   package static let sizeLimit: Int = 64
@@ -34,6 +35,8 @@ struct JoinedRing: Sendable {
   let terms: RingTerms
   /// When to check that the announcement no longer lists lost locks.
   var auditAt: Instant = .never
+  /// Whether the node has stepped down as the leader, and has heard no member since.
+  var hasSteppedDown: Bool = false
 
   /// The lease, or nil if locks need no majority.
   var lease: Lease?
@@ -68,6 +71,10 @@ extension Locks {
   func index(of ring: RingID?) -> Int? { rings.firstIndex { $0.id == ring } }
 
   func lease(in ring: RingID?) -> Lease? { index(of: ring).flatMap { rings[$0].lease } }
+
+  func hasSteppedDown(in ring: RingID?) -> Bool {
+    rings.contains { $0.id == ring && $0.hasSteppedDown }
+  }
 
   func sortedLocks(in ring: RingID) -> [LockID] {
     claims.compactMap { $0.value.ring == ring ? $0.key : nil }.sorted()
