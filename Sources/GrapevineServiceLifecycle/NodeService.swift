@@ -139,7 +139,7 @@
         guard Task.isShuttingDownGracefully || Task.isCancelled else {
           throw program.error ?? error
         }
-        if Task.isShuttingDownGracefully, Task.isCancelled { await leaveAfterCancellation(node) }
+        if Task.isShuttingDownGracefully, Task.isCancelled { await node.leaveImmediately() }
         node.writeLog(
           .warning,
           "did not leave as it should",
@@ -150,18 +150,6 @@
 
     private static func defaultDrain(of node: Node) -> Duration {
       .seconds(node.shardState == .participant ? 5 : 1)
-    }
-
-    /// Leaves within half a second, although the current task is cancelled.
-    ///
-    /// The leave runs in a new task, because cancellation aborts every wait in the current task.
-    private func leaveAfterCancellation(_ node: Node) async {
-      let closeTimer = Task {
-        try await Task.sleep(for: .milliseconds(500))
-        node.close()
-      }
-      await Task { await node.leaveImmediately() }.value
-      closeTimer.cancel()
     }
 
     /// Joins and waits for the shutdown; throws if another process takes the node's name.

@@ -79,6 +79,44 @@ import Testing
     }
   }
 
+  @Test func `A stop ends at its timeout, although the leader's work hangs`() async {
+    await #expect(processExitsWith: .success) {
+      let witness = try Node(.init(bind: "127.0.0.1:0"))
+      defer { witness.close() }
+      let events = witness.events()
+      let configuration = Node.Configuration(bind: "127.0.0.1:0")
+      try await withNode(configuration, leavingOn: [.sigterm], stopTimeout: .milliseconds(100)) {
+        node in
+        try await node.join([witness.address.description])
+        try await node.lead("cron", drain: .seconds(3_600)) { _ in
+          kill(getpid(), SIGTERM)
+          try await Task { try await Task.sleep(for: .seconds(3_600)) }.value
+        }
+      }
+      for await case .event(.left) in events { break }
+    }
+  }
+
+  @Test func `A stop that times out still throws the service's error`() async throws {
+    struct Broken: Error {}
+    try await withTestCluster(size: 1) { cluster in
+      let (configuration, hour) = (configuration(in: cluster), Duration.seconds(3_600))
+      _ = await #expect(throws: Broken.self) {
+        try await withNode(configuration, leavingOn: [], drain: hour, stopTimeout: .zero) { node in
+          try await node.join([cluster.nodes[0].address.description])
+          throw Broken()
+        }
+      }
+    }
+  }
+
+  @Test func `A negative stop timeout is refused`() async {
+    let error = await #expect(throws: NodeError.self) {
+      try await withNode(leavingOn: [], stopTimeout: .seconds(-1)) { _ in }
+    }
+    #expect(error?.value == "-1.0 seconds")
+  }
+
   @Test func `A negative drain period is refused`() async {
     let error = await #expect(throws: NodeError.self) {
       try await withNode(drain: .seconds(-1)) { _ in }

@@ -8,6 +8,8 @@ import GrapevineTransport
 struct Departure: Sendable {
   /// The longest time for each wait on handlers or on other members.
   static let timeout: Duration = .seconds(10)
+  /// How long a node that has run out of time waits for members to acknowledge its leave.
+  static let lastChance: Duration = .milliseconds(500)
   /// How long queued calls get to start before they are refused.
   private static let queueTimeout: Duration = .seconds(2)
   /// The shortest drain period after a hand-over, in which callers learn of the new holders.

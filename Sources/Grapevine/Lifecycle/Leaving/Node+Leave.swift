@@ -71,9 +71,18 @@ extension Node {
     hub.taskShutdown.withLock { $0 = shutdown }
   }
 
-  /// Skips to the last step of ``leave(drain:)``, for a program that has run out of time.
+  /// Skips to the last step of ``leave(drain:)``, and closes the node within half a second.
+  ///
+  /// The leave runs in a new task, because the current one may be cancelled.
   package func leaveImmediately() async {
-    _ = try? await Departure(node: self, drain: .zero).notifyMembers()
+    let left = Promise<Void>()
+    Task {
+      _ = try? await Departure(node: self, drain: .zero).notifyMembers()
+      left.fulfill(())
+    }
+    await Task { await loop.wait(for: left, until: MonotonicClock.now() + Departure.lastChance) }
+      .value
+    close()
   }
 
   /// Stops the node immediately.

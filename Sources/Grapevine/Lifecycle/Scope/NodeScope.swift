@@ -9,6 +9,8 @@ final class NodeScope: Sendable {
   ///
   /// The task is unstructured, so it doesn't inherit the caller's cancellation.
   private let drainTask = Locked<Task<Void, Never>?>(nil)
+  private let stopHasBegun: Promise<Void> = Promise()
+  private let bodyError: Locked<(any Error)?> = Locked(nil)
 
   init(_ configuration: Node.Configuration, drain: Duration) throws(NodeError) {
     try Node.check(drain: drain)
@@ -23,12 +25,40 @@ final class NodeScope: Sendable {
       result = .success(try await body())
     } catch {
       result = .failure(error)
+      bodyError.withLock { $0 = error }
     }
     await Task { await shutDown() }.value
     // If another process took the name, views and sequences end without an error, so `body` may
     // have returned normally. Throw the error here.
     if let reason = node.hub.endReason(node.name), reason.code == .nameTaken { throw reason }
     return try result.get()
+  }
+
+  /// Waits for `life`, which runs and stops the node, but for at most `timeout` of the stop.
+  func wait(for life: Task<Void, any Error>, stoppingWithin timeout: Duration?) async throws {
+    let isLate = Promise<Bool>()
+    let timer = Task {
+      guard let timeout else { return }
+      await stopHasBegun.value { stopHasBegun.fulfill(()) }
+      await node.loop.sleep(for: timeout)
+      isLate.fulfill(true)
+    }
+    defer { timer.cancel() }
+    Task {
+      _ = await life.result
+      isLate.fulfill(false)
+    }
+    let cancel: @Sendable () -> Void = { [stopHasBegun] in
+      life.cancel()
+      stopHasBegun.fulfill(())
+    }
+    guard await isLate.value(onCancel: cancel) else { return try await life.value }
+    let error = bodyError.withLock { $0 }
+    logFailedLeave(NodeError(.cancelled, value: node.name, reason: "stopTimeout has expired"))
+    life.cancel()
+    await node.leaveImmediately()
+    node.hub.messages.cancelHandlers()
+    if let error { throw error }
   }
 
   /// Waits for `work`, and cancels it if the node must stop.
@@ -66,6 +96,7 @@ final class NodeScope: Sendable {
   }
 
   private func drain() async {
+    stopHasBegun.fulfill(())
     let task = self.drainTask.withLock { drainTask in
       let task = drainTask ?? Task { [departure] in _ = try? await departure.finishWork() }
       drainTask = task
@@ -79,13 +110,17 @@ final class NodeScope: Sendable {
     do {
       if node.hub.endReason(node.name) == nil { _ = try await departure.leave() }
     } catch {
-      node.log.write(
-        .warning,
-        "did not leave as it should",
-        ["code": "\(error.code)", "reason": "\(error)"]
-      )
+      logFailedLeave(error)
     }
     node.close()
     await node.endHandlers()
+  }
+
+  private func logFailedLeave(_ error: NodeError) {
+    node.log.write(
+      .warning,
+      "did not leave as it should",
+      ["code": "\(error.code)", "reason": "\(error)"]
+    )
   }
 }

@@ -61,10 +61,36 @@ public func withNode(
   drain: Duration = .seconds(1),
   @_inheritActorContext _ body: sending @escaping @isolated(any) (Node) async throws -> Void
 ) async throws {
+  try await withNode(configuration, leavingOn: signals, drain: drain, stopTimeout: nil, body)
+}
+
+/// Runs a service as ``withNode(_:leavingOn:drain:_:)`` does, with one limit on the whole stop.
+///
+/// `stopTimeout` counts from the signal, or from the end of `body`; nil means no limit. When it
+/// expires, the node logs a warning, cancels all work, and leaves. The call then ends within half a
+/// second, even if `body` or a handler is still running.
+///
+/// - Throws: The same errors as ``withNode(_:leavingOn:drain:_:)``, and `invalidChange` if
+///   `stopTimeout` is negative.
+public func withNode(
+  _ configuration: Node.Configuration = Node.Configuration(),
+  leavingOn signals: Set<Node.Signal>,
+  drain: Duration = .seconds(1),
+  stopTimeout: Duration?,
+  @_inheritActorContext _ body: sending @escaping @isolated(any) (Node) async throws -> Void
+) async throws {
+  if let stopTimeout, stopTimeout < .zero {
+    throw NodeError(
+      .invalidChange,
+      value: "\(stopTimeout)",
+      reason: "stopTimeout can't be negative"
+    )
+  }
   let signaled = Promise<Bool>()
   let watch = try Node.Signal.watch(signals) { signaled.fulfill(true) }
   defer { watch.cancel() }
   let scope = try NodeScope(configuration, drain: drain)
   let work = Task { try await body(scope.node) }
-  try await scope.run { try await scope.supervise(work, until: signaled) }
+  let life = Task { try await scope.run { try await scope.supervise(work, until: signaled) } }
+  try await scope.wait(for: life, stoppingWithin: stopTimeout)
 }
