@@ -27,7 +27,7 @@ timeout 300 Tests/Consumer/member-watcher.sh .build/debug/MemberWatcher
 timeout 300 Tests/Consumer/services.sh .build/debug
 in_own_network timeout 120 docs/examples/three-terminals.sh "$PWD/.build/debug/grapevine"
 
-# Code that needs a trait must get an error that names the trait.
+# Code that needs a trait must get an error that names the trait, and an async watcher a warning.
 swiftc -frontend -typecheck -verify -verify-ignore-unrelated -swift-version 6 \
   -I .build/debug/Modules -I .build/debug/CGrapevineLinux.build \
-  Tests/Consumer/without-traits.swift
+  Tests/Consumer/{without-traits,async-watcher}.swift

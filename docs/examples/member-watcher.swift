@@ -1,7 +1,9 @@
 import Grapevine
 
 // MemberWatcher PORT prints what the other members do. Type commands to change its own keys.
-struct Printer: Watcher {
+struct Printer {}
+
+extension Printer: Watcher {
   func didJoin(_ member: MemberID) { print(member.name, "joined") }
   func didLeave(_ member: MemberID) { print(member.name, "left") }
   func didGoDown(_ member: MemberID) { print(member.name, "is down") }

@@ -4,6 +4,9 @@
 /// of a ``Node/Loop`` share. They may call the node. A slow watcher delays the loop's other
 /// watchers, but never delays gossip.
 ///
+/// The methods can't be `async`. Declare the conformance in an extension, because only there does
+/// the compiler warn about a method that nearly matches one of them.
+///
 /// A watcher that holds a reference to the node keeps the node running, until you remove the
 /// watcher or close the node.
 public protocol Watcher: Sendable {
