@@ -36,6 +36,7 @@ evaluated throughput --network loopback --nodes 16 --duration 5s
 evaluated load --network loopback --nodes 64 --duration 5s
 evaluated compare push --network loopback --nodes 8 --runs 1 --duration 1s --interval 100ms
 evaluated messages --speed
+evaluated messages --overload
 evaluated handover
 evaluated ring --nodes 5
 evaluated report "$results/report.html" --nodes 16 --runs 10

@@ -63,6 +63,7 @@ enum Program {
     case .ring: try RingLoad.run(measurement)
     case .messages where measurement.options.comparesWithTCP: try SendSpeed.run(measurement)
     case .messages where measurement.options.speedSender != nil: try SendSpeed.receive(measurement)
+    case .messages where measurement.options.overloadsCalls: try CallOverload.run(measurement)
     case .messages: try MessageLoad(measurement).run()
     case .simulateMessages: try SimulateMessages.run(measurement)
     case .simulateLocks: try SimulateLocks.run(measurement)

@@ -67,7 +67,7 @@ enum SendSpeed {
     return Outcome()
   }
 
-  private static func makeNode(_ name: String) throws -> Node {
+  static func makeNode(_ name: String) throws -> Node {
     var configuration = Node.Configuration()
     (configuration.name, configuration.bind, configuration.logSink) = (name, "127.0.0.1:0", nil)
     return try Node(configuration)

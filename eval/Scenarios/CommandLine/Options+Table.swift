@@ -223,6 +223,12 @@ extension Options {
         + "and a sharded ask among three processes."
     )
     .flag(\.comparesWithTCP),
+    Row(
+      "--overload",
+      "In place of broadcasts, offers a service three times its capacity for 30 s, through send, "
+        + "ask and a sharded ask."
+    )
+    .flag(\.overloadsCalls),
     Row("--speed-peer ADDRESS", "Runs as the second process of --speed, which starts it.")
       .accepts("the address of the first process", default: "none") {
         $0.speedSender = try $1.text()

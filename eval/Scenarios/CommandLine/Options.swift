@@ -33,6 +33,7 @@ package struct Options: Sendable, Equatable {
   package var burstCount: Int?
   package var hasProbes = false
   package var comparesWithTCP = false
+  package var overloadsCalls: Bool = false
   /// The address of the sending process, if this process is the receiver for `--speed`.
   package var speedSender: String?
   /// This process's number and its seed, if it serves shards for `--speed`.

@@ -27,6 +27,7 @@ extension Evaluation {
     switch options.scenario {
     case .bench: return []
     case .messages where options.comparesWithTCP: return ["2 and 3 processes", "loopback"]
+    case .messages where options.overloadsCalls: return ["2 nodes for each row", "loopback"]
     case .exits: return ["\(options.nodes) processes", "loopback", interval, extent]
     case .peers: return ["\(options.nodes) processes", "loopback", extent, "times are medians"]
     case .handover: return ["loopback", interval]
@@ -88,6 +89,8 @@ extension Evaluation {
       return "\(options.rate) updates/s to \(options.keyCount) keys with values of \(size)"
     case .messages where options.comparesWithTCP:
       return "in place of broadcasts: one send after the other, beside a plain TCP socket"
+    case .messages where options.overloadsCalls:
+      return "in place of broadcasts: calls at three times a service's capacity, then at half"
     case .messages:
       let pace = options.burstCount == nil ? "\(options.rate) broadcasts/s" : "broadcasts"
       return "\(pace) of \(size) from one node"
