@@ -5,6 +5,7 @@ import GrapevineSwiftLog
 import Hummingbird
 import Logging
 import ServiceLifecycle
+import UnixSignals
 
 let arguments = CommandLine.arguments
 guard arguments.count == 3, let number = Int(arguments[1]), 1...9 ~= number else {
@@ -12,25 +13,21 @@ guard arguments.count == 3, let number = Int(arguments[1]), 1...9 ~= number else
   exit(2)
 }
 let shop = Shop(storage: Storage(folder: URL(filePath: arguments[2])))
-let logger = Logger(label: "carts")
-
+let address = BindAddress.hostname(port: 8080 + number)
 let seeds = (1...3).map { "127.0.0.1:700\($0)" }
+
+let logger = Logger(label: "carts")
+let signals: [UnixSignal] = [.sigterm, .sigint]
 var configuration = Node.Configuration(bind: "127.0.0.1:700\(number)", seedAddresses: seeds)
 configuration.logSink = SwiftLogSink(logger)
 configuration.statusPage = .embedded
 
 do {
   let node = try Node(configuration)
-  let server = Application(
-    router: routes(of: node),
-    configuration: .init(address: .hostname(port: 8080 + number))
-  )
+  let server = Application(router: routes(of: node), configuration: .init(address: address))
   let service = NodeService(node).running(shop.serveCarts).running(shop.report).hosting(server)
-  try await ServiceGroup(
-    services: [service],
-    gracefulShutdownSignals: [.sigterm, .sigint],
-    logger: logger
-  ).run()
+  let group = ServiceGroup(services: [service], gracefulShutdownSignals: signals, logger: logger)
+  try await group.run()
 } catch {
   logger.critical("\(error)")
   exit(1)
