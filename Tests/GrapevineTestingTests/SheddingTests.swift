@@ -10,6 +10,8 @@ private struct PooledService {
 
   let time: TimeAmount
   let timeout: TimeAmount
+  /// The number of requests that are answered from memory, for each that needs a worker.
+  private let hitCount: Int
   private var random: Xoshiro256
   private var freeAt: [Instant]
   private var shares: RequestShares = RequestShares(limit: 10_000, byteLimit: 1 << 26)
@@ -21,6 +23,7 @@ private struct PooledService {
     freeAt = Array(repeating: .zero, count: 1 + random.index(8))
     time = .milliseconds(random.number(in: 20...100))
     timeout = time * (10 + random.index(60))
+    hitCount = random.index(3)
   }
 
   /// Offers a percentage of the capacity, and returns the percentage that is answered in time.
@@ -39,6 +42,7 @@ private struct PooledService {
       guard let ticket = shares.admit(request, shard: shard, timeout: timeout, now: now) else {
         continue
       }
+      for _ in 0..<hitCount { shares.record(.zero, of: timeout, for: ticket, now: now) }
       let doneAt = max(now, freeAt[0]).advanced(by: random.time(below: 2 * time))
       freeAt = (freeAt.dropFirst() + [doneAt]).sorted()
       open.insert((ticket, now, doneAt), at: open.partitionPoint { $0.end > doneAt })
@@ -49,7 +53,7 @@ private struct PooledService {
 }
 
 @Suite(.computing) struct SheddingTests {
-  @Test(arguments: 1...10 as ClosedRange<UInt64>)
+  @Test(arguments: 1...40 as ClosedRange<UInt64>)
   func `A service keeps answering at three times its capacity`(seed: UInt64) {
     var service = PooledService(seed: seed)
     let before = service.offer(50, for: .seconds(10))
@@ -64,7 +68,17 @@ private struct PooledService {
     for load in 0..<100 {
       limit.record(.seconds(8), of: .seconds(10), load: load < 4 ? nil : load, now: .zero)
     }
-    #expect(limit.admits(load: 10_000, timeout: .seconds(10), now: .zero))
+    let isAdmitted = limit.admits(load: 10_000, timeout: .seconds(10), now: .zero)
+    #expect(isAdmitted)
+  }
+
+  @Test func `Handlers that become slow, but stay in time, aren't limited`() {
+    var limit = LoadLimit()
+    limit.record(.milliseconds(5), of: .seconds(1), load: nil, now: .zero)
+    for _ in 0..<100 { limit.record(.milliseconds(600), of: .seconds(1), load: 60, now: .zero) }
+    #expect(
+      [80, 200].map { limit.admits(load: $0, timeout: .seconds(1), now: .zero) } == [true, false]
+    )
   }
 
   @Test func `A queue sheds only after a timeout, and only calls with such timeouts`() {

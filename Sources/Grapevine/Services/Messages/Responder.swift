@@ -26,6 +26,13 @@ final class Responder: Sendable {
     var open: (count: Int, size: Int) = (0, 0)
     var timerAt: Instant = .never
     var shedder: LoadShedder = LoadShedder()
+    /// Applies when even `answerLimit` handlers are too many for whatever they wait for.
+    var loadLimit: LoadLimit = LoadLimit()
+    /// Until when `loadLimit` applies, because questions have timed out or were refused.
+    var strainedUntil: Instant = .zero
+
+    /// The load that a new handler finds, or nil if the responder is idle.
+    var load: Int? { open.count < LoadLimit.idleCount ? nil : open.count }
 
     mutating func change(_ number: Int, _ body: (inout Run?) -> Void) {
       func change(_ run: inout Run?) -> Int {
@@ -104,35 +111,47 @@ extension Responder {
     let isLast = inbox.count == 0
     return state.withLock { state in
       if isLast { state.shedder = LoadShedder() }
-      return state.shedder.admits(call, now: MonotonicClock.now())
+      let now = MonotonicClock.now()
+      guard state.shedder.admits(call, now: now) else { return false }
+      guard now < state.strainedUntil, let load = state.load,
+        !state.loadLimit.admits(load: load, timeout: call.deadline.since(now), now: now)
+      else { return true }
+      state.strainedUntil = call.deadline
+      return false
     }
   }
 
   private func start(_ call: IncomingCall, _ handler: @escaping Handler) {
     let isEarliest = state.withLock { state in
+      let load = state.load
       state.lastNumber += 1
       state.open = (state.open.count + 1, state.open.size + call.message.payload.count)
       let question = OpenQuestion(call: call, number: state.lastNumber, responder: self)
-      let task = Task { await answer(question, handler) }
+      let task = Task { await answer(question, at: load, handler) }
       state.change(question.number) { $0 = Run(task: task, dueAt: call.deadline) }
       return exchange(&state.timerAt, with: min(state.timerAt, call.deadline)) > call.deadline
     }
     if isEarliest { timer.wake() }
   }
 
-  private func answer(_ question: OpenQuestion, _ handler: Handler) async {
-    let call = question.call
-    if MonotonicClock.now() < call.deadline, !sender.hub.isClosed {
+  private func answer(_ question: OpenQuestion, at load: Int?, _ handler: Handler) async {
+    let (call, start) = (question.call, MonotonicClock.now())
+    if start < call.deadline, !sender.hub.isClosed {
       let response = await OpenQuestion.$current.withValue(question) {
         guard let tracer = sender.hub.messages.tracer else { return await handler(question) }
         return await tracer.trace(call) { await handler(question) }
       }
       await sender.respond(response, to: call)
     }
-    let isLate = MonotonicClock.now() >= call.deadline
+    let now = MonotonicClock.now()
     state.withLock { state in
       state.open = (state.open.count - 1, state.open.size - call.message.payload.count)
-      if isLate { state.shedder.recordTimeout(after: call.timeout) }
+      state.loadLimit.record(now.since(start), of: call.timeout, load: load, now: now)
+      guard now >= call.deadline else { return }
+      state.shedder.recordTimeout(after: call.timeout)
+      if state.open.count + 1 >= answerLimit {
+        state.strainedUntil = now.advanced(by: call.timeout)
+      }
     }
     stopWaiting(for: question.number)
   }

@@ -44,8 +44,10 @@ struct RequestShares {
     let load = total + byShard[shard, default: 0] + Self.keyWeight * byKey[request.lane, default: 0]
     let isIdle = count < LoadLimit.idleCount
     // A nested request finishes work that a server has already admitted.
-    let isTimely = request.depth > 0 || loadLimit.admits(load: load, timeout: timeout, now: now)
-    guard load < limit, isIdle || isTimely else { return nil }
+    let isExempt = isIdle || request.depth > 0
+    guard load < limit, isExempt || loadLimit.admits(load: load, timeout: timeout, now: now) else {
+      return nil
+    }
     let ticket = Ticket(
       lane: request.lane,
       shard: shard,
@@ -62,10 +64,7 @@ struct RequestShares {
     loadLimit.record(time, of: timeout, load: ticket.load, now: now)
   }
 
-  mutating func release(_ ticket: Ticket) {
-    add(ticket, -1)
-    if count == 0 { loadLimit.reset() }
-  }
+  mutating func release(_ ticket: Ticket) { add(ticket, -1) }
 
   private mutating func add(_ ticket: Ticket, _ sign: Int) {
     let units = sign * ticket.units
