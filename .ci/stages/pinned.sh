@@ -10,6 +10,8 @@ echo "$(wc -w <<<"$pinned") pinned seeds passed"
 
 # One member stood in for two that were stuck.
 evaluated simulate-locks --runs 1 --seed 4200001841
+# All members declined a shard, and its owner's work on it was stuck.
+evaluated simulate-locks --runs 1 --seed 77568038
 # A void promise hid one that had become a grant.
 evaluated simulate-locks --runs 1 --seed 5100000055
 

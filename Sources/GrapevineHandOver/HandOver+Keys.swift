@@ -141,11 +141,14 @@ extension HandOver {
     // stalled and may have missed that member's announcements.
     let busyAt = max(stalledAt, designated.flatMap { view.lastBulkGain(of: $0) } ?? .zero)
     entry.waitingSince = max(entry.waitingSince ?? now, busyAt)
-    guard hasWaited(timing.takeoverTimeout, &entry, &alarm) else { return false }
+    // A key that all members decline goes to its owner, whose earlier work on it may be stuck.
+    let isDeclined = view.rules.loadsKeys && designated.map { view.declines(entry.key, $0) } == true
+    let patience = isDeclined ? timing.gossipInterval : timing.takeoverTimeout
+    guard hasWaited(patience, &entry, &alarm) else { return false }
     let rank = view.rank(for: entry.key, limit: Self.staggeredMemberLimit)
     let delay =
       rank < Self.staggeredMemberLimit ? rank * timing.gossipInterval : 5 * timing.takeoverTimeout
-    return hasWaited(timing.takeoverTimeout + delay, &entry, &alarm)
+    return hasWaited(patience + delay, &entry, &alarm)
   }
 
   /// Returns whether a leaving holder has only just released a key.

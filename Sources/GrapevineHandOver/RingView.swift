@@ -188,7 +188,7 @@ extension RingView {
     return standIns?.firstCandidate(at: position, directory) { !declines(key, $0) }
   }
 
-  private func declines(_ key: RingKey, _ member: Int) -> Bool {
+  func declines(_ key: RingKey, _ member: Int) -> Bool {
     directory.state(of: key.lock, at: member) == .declined
       && !Mutation.lockWaitsForOwner.isEnabled
   }
