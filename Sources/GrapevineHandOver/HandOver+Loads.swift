@@ -3,6 +3,9 @@ package import GrapevineCore
 // Follows the loads of a ring whose keys are useless until they are loaded. A member gives back a
 // key that it can't load, provided that another member might do better.
 extension HandOver {
+  /// How long a load may take while no member has finished one.
+  private static var firstLoadLimit: TimeAmount { .seconds(60) }
+
   package mutating func handleLoaded(_ ticket: LockTicket, now: Instant) {
     change(ticket, now: now) { entry, ring in
       guard let load = entry.load.take() else { return }
@@ -31,23 +34,33 @@ extension HandOver {
     return isProven || counts.held == 0 && now >= intake.pausedUntil && !view.ownsEvenKeys
   }
 
-  /// Reports a load that makes no progress, and gives back a key that doesn't load.
+  /// Reports a load that makes no progress, and gives back or retries a key that doesn't load.
   mutating func checkLoad(_ entry: inout KeyEntry, _ alarm: inout Alarm) {
     guard let load = entry.load else { return }
     guard !load.hasFailed else {
-      if view.hasOtherTaker(of: entry.key, isProven: false) { giveBack(&entry, hang: .zero) }
-      return
+      guard view.hasOtherTaker(of: entry.key, isProven: false) else { return }
+      decline(&entry, hang: .zero)
+      return release(&entry)
     }
     // Loads may wait for each other, so any load that finishes is progress for all.
     let start = max(load.startedAt, intake.loadedAt ?? .zero, stalledAt)
     guard alarm.hasPassed(start.advanced(by: timing.takeoverTimeout)) else { return }
     if !load.isReported { actions.append(.reportStuckLoad(key: entry.key.name)) }
     entry.load?.isReported = true
-    let limit = max(load.timeLimit, 4 * view.longestLoad)
-    guard alarm.hasPassed(start.advanced(by: limit)),
-      view.hasOtherTaker(of: entry.key, isProven: true)
-    else { return }
-    giveBack(&entry, hang: limit)
+    let usualLimit = view.longestLoad > .zero ? 4 * view.longestLoad : Self.firstLoadLimit
+    guard alarm.hasPassed(start.advanced(by: usualLimit)) else { return }
+    let limit = max(load.timeLimit, usualLimit)
+    let (end, hasTaker) = (
+      start.advanced(by: limit), view.hasOtherTaker(of: entry.key, isProven: true)
+    )
+    guard alarm.hasPassed(end) else {
+      // More keys would probably hang too.
+      if hasTaker { intake.pause(until: end, now: now) }
+      return
+    }
+    intake.recordHang(limit)
+    if hasTaker { decline(&entry, hang: limit) }
+    release(&entry)
   }
 
   /// Returns the load of a key that has just been granted, if the ring has loads.
@@ -59,11 +72,6 @@ extension HandOver {
 
   /// Whether the member may take another key away from its holder.
   var hasRoomToLoad: Bool { counts.acquiring + counts.loading - counts.failing < intake.window }
-
-  private mutating func giveBack(_ entry: inout KeyEntry, hang: TimeAmount) {
-    decline(&entry, hang: hang)
-    release(&entry)
-  }
 
   private mutating func decline(_ entry: inout KeyEntry, hang: TimeAmount) {
     intake.recordFailure(hang: hang, now: now)

@@ -36,11 +36,18 @@ struct Intake: Sendable {
 
   mutating func recordSuccess() { (pause, pausedUntil) = (.zero, .zero) }
 
+  mutating func recordHang(_ time: TimeAmount) { longestHang = max(longestHang, time) }
+
+  /// Begins a pause that counts as no failure, unless one is running.
+  mutating func pause(until end: Instant, now: Instant) {
+    if now >= pausedUntil { pausedUntil = end }
+  }
+
   /// Begins a pause, unless one is running; `hang` is how long the attempt has blocked its key.
   mutating func recordFailure(hang: TimeAmount, now: Instant) {
     guard now >= pausedUntil else { return }
     pause = max(min(2 * pause, Self.pauses.upperBound), Self.pauses.lowerBound, 8 * hang)
-    (pausedUntil, longestHang) = (now.advanced(by: pause), max(longestHang, hang))
+    pausedUntil = now.advanced(by: pause)
     restart()
   }
 }

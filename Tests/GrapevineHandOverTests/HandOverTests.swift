@@ -15,7 +15,7 @@ private struct LoneMember {
   var announcedSizes: [Int] = []
   private(set) var overruns: [String] = []
 
-  init(_ configuration: GossipConfiguration = .init()) throws {
+  init(_ configuration: GossipConfiguration = .init(), loadsKeys: Bool = false) throws {
     engine = Engine(
       id: MemberID(name: "a", generation: 1),
       endpoint: Endpoint(ipv4: 1, port: 1),
@@ -23,8 +23,10 @@ private struct LoneMember {
       seed: 1,
       now: now
     )
+    var rules = try RingRules(prefix: "ring", fallback: HashRing<WeightedMember>(tokensPerNode: 8))
+    rules.loadsKeys = loadsKeys
     handOver = HandOver(
-      rules: try RingRules(prefix: "ring", fallback: HashRing<WeightedMember>(tokensPerNode: 8)),
+      rules: rules,
       timing: HandOverTiming(drain: .seconds(3), configuration),
       valueSizeLimit: configuration.valueSizeLimit,
       readyAt: .zero,
@@ -83,6 +85,18 @@ private struct LoneMember {
 
 struct HandOverTests {
   private let names = (0..<500).map { "key-\($0)" }
+
+  @Test func `A first load that hangs starts again after a minute, and then gets two`() throws {
+    var member = try LoneMember(loadsKeys: true)
+    member.handOver.startServing([LoneMember.key("a")], now: member.now)
+    var attempts: Set<LockTicket?> = []
+    let counts = [59, 2, 118, 2].map { seconds in
+      member.run(for: .seconds(seconds))
+      attempts.insert(member.tickets["a"])
+      return attempts.count
+    }
+    #expect(counts == [1, 2, 2, 3] && !attempts.contains(nil))
+  }
 
   @Test func `an additional key is announced without repeating the other keys`() throws {
     var member = try LoneMember()
