@@ -19,6 +19,8 @@
   /// The service stops what you add with ``running(_:)`` and ``hosting(_:)`` in the right order.
   public struct NodeService: Service {
     private let start: @Sendable () throws -> Node
+    /// The node, if it runs already.
+    private var node: Node?
     private let addresses: [String]
     private let timeout: Duration?
     var drain: @Sendable (Node) -> Duration
@@ -43,6 +45,7 @@
       drain: Duration? = nil
     ) {
       node.stopServingRings(after: gracefulShutdown)
+      self.node = node
       start = { node }
       self.addresses = addresses
       self.timeout = timeout
@@ -91,6 +94,7 @@
     /// it throws, the service stops gracefully and throws that error. The work doesn't inherit
     /// task-local values.
     public func running(_ work: @escaping @Sendable (Node) async throws -> Void) -> NodeService {
+      node?.awaitWork(hasStarted: false)
       var service = self
       service.work.append(work)
       return service
@@ -129,6 +133,7 @@
     public func run() async throws {
       let node = try start()
       defer { node.close() }
+      if !work.isEmpty { node.awaitWork(hasStarted: false) }
       let program = Program(work: work, servers: servers)
       defer { program.cancel() }
       do {

@@ -23,6 +23,7 @@
     var error: (any Error)? { firstError.withLock { $0 } }
 
     func start(on node: Node) {
+      if !work.isEmpty { node.awaitWork(hasStarted: true) }
       let jobs = work.map { work in
         supervised { try await cancelWhenGracefulShutdown { try await work(node) } }
       }

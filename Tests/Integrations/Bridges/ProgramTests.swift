@@ -61,6 +61,18 @@ import Testing
     #expect(steps.withLock { $0 } == ["leads", "hands over", "server stops", "work ends"])
   }
 
+  @Test func `the node is ready only after its work has started`() async throws {
+    var configuration = quickConfiguration("probed")
+    configuration.statusPage = .embedded
+    let node = try Node(configuration)
+    let group = makeGroup(NodeService(node).running(lead))
+    #expect(node.statusPageResponse(for: "/ready").status == 503)
+    async let running: Void = group.run()
+    #expect(try await holds { node.statusPageResponse(for: "/ready").status == 200 })
+    await group.triggerGracefulShutdown()
+    try await running
+  }
+
   @Test func `work that fails stops everything gracefully, and then the group`() async throws {
     let service = NodeService(node).hosting(server).running(lead).running { [self] _ in
       try await wait(for: "leads")

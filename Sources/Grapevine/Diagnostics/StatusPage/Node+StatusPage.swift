@@ -1,4 +1,5 @@
 package import GrapevineCore
+import GrapevineTransport
 
 extension Node.StatusPage {
   /// A status page response for the program's own HTTP server to send.
@@ -39,6 +40,14 @@ extension Node {
   /// Returns nil if the status page is off, or its journal has no such failure.
   package func detection(of member: MemberID) -> Detection? {
     statusRoutes?.journal.detection(of: member)
+  }
+
+  /// Holds `/ready` back for work that may be about to call `serve`.
+  ///
+  /// Work that has started gets `lockGrace`, within which no shard could be loaded anyway.
+  package func awaitWork(hasStarted: Bool) {
+    let time = runtime.inspectEngine { $1 + $0.configuration.lockGrace }
+    statusRoutes?.workStartsBy.withLock { $0 = hasStarted ? time : .never }
   }
 
   func respond(to request: HTTPRequest) -> HTTPResponse {

@@ -6,6 +6,8 @@ struct StatusRoutes: Sendable {
   let journal: ChangeJournal
   let isReady: (@Sendable (Node) -> Bool)?
   let startedAt = MonotonicClock.now()
+  /// The time by which the program has had the chance to call `serve`.
+  let workStartsBy: Locked<Instant> = Locked(.zero)
 
   func respond(to request: HTTPRequest, for node: Node) throws(HTTPResponse) -> HTTPResponse {
     let key = request.value(of: "key")
@@ -56,6 +58,9 @@ struct StatusRoutes: Sendable {
     guard node.status == .active else { return "the node has left or stopped" }
     guard !node.localMember.isLeaving else { return "the node is about to leave" }
     guard node.seedRefresher.firstContact.isOver else { return "the node is still joining" }
+    guard workStartsBy.withLock({ $0 }) <= MonotonicClock.now() else {
+      return "the program's work is starting"
+    }
     if let ring = node.runtime.inspectEngine({ $0.firstRingWithoutVote(now: $1) }) {
       return "the node doesn't vote in “\(ring)” yet"
     }

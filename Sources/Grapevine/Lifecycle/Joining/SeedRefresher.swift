@@ -106,6 +106,8 @@ final class SeedRefresher: Sendable {
     self.nameLimit = nameLimit
     self.resolver = resolver
     self.log = log
+    // The status page answers probes before `start`.
+    if hasSeeds { firstContact.beginAttempt() }
   }
 }
 
@@ -118,9 +120,7 @@ extension SeedRefresher {
       state.node = (runtime, hub)
       state.configured = configured
     }
-    guard hasSeeds else { return }
-    firstContact.beginAttempt()
-    try startThread()
+    if hasSeeds { try startThread() }
   }
 
   private var hasSeeds: Bool { seeds != nil || !seedAddresses.isEmpty }
