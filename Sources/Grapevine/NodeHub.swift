@@ -131,7 +131,8 @@ extension NodeHub {
   /// Counts and logs work that still runs after the drain period of its lock ring.
   func recordDrainOverrun(ring: String, key: String, drain: Duration) {
     drainOverruns.add(1, ordering: .relaxed)
-    log.write(
+    failures.write(
+      about: ring,
       .warning,
       "work outlasts the drain period, so it may run beside that of the next holder",
       [

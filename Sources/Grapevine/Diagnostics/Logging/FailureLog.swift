@@ -28,7 +28,7 @@ final class FailureLog: Sendable {
 
   var counts: NodeMetrics.Failures { state.withLock { $0.counts } }
 
-  /// Records a failure of the topic or ring `name`; further ones are logged at the debug level.
+  /// Records a failure of the topic or ring `name`.
   func record(
     _ kind: Kind,
     of name: String,
@@ -36,9 +36,19 @@ final class FailureLog: Sendable {
     _ message: String,
     _ fields: @autoclosure () -> KeyValuePairs<String, String>
   ) {
+    state.withLock { $0.counts[keyPath: kind] += 1 }
+    write(about: name, level, message, fields())
+  }
+
+  /// Logs a failure without counting it; further ones are logged at the debug level.
+  func write(
+    about name: String,
+    _ level: LogLevel,
+    _ message: String,
+    _ fields: @autoclosure () -> KeyValuePairs<String, String>
+  ) {
     let (source, now) = (Source(message: message, name: name), MonotonicClock.now())
     let isDue = state.withLock { state in
-      state.counts[keyPath: kind] += 1
       if let time = state.loggedAt[source], now.since(time) < Self.interval { return false }
       state.loggedAt = state.loggedAt.filter { now.since($0.value) < Self.interval }
       guard state.loggedAt.count < Self.recordLimit else { return false }
