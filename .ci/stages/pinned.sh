@@ -12,6 +12,8 @@ echo "$(wc -w <<<"$pinned") pinned seeds passed"
 evaluated simulate-locks --runs 1 --seed 4200001841
 # All members declined a shard, and its owner's work on it was stuck.
 evaluated simulate-locks --runs 1 --seed 77568038
+# Shards that drained slowly arrived together, and waited for each other to load.
+for seed in 77568380 91230270; do evaluated simulate-locks --runs 1 --seed "$seed"; done
 # A void promise hid one that had become a grant.
 evaluated simulate-locks --runs 1 --seed 5100000055
 

@@ -10,7 +10,7 @@ extension HandOver {
   /// The maximum number of keys that a node acquires concurrently.
   ///
   /// Additional acquisitions would only delay each other while their keys have no holder. A slow
-  /// acquisition stops counting against the limit after one gossip interval.
+  /// acquisition stops counting against the limit after ``acquisitionPeriod``.
   static let acquisitionLimit = 1_024
 
   mutating func change(_ lock: LockID, _ body: (inout KeyEntry, inout Self) -> Void) {
@@ -21,7 +21,7 @@ extension HandOver {
     let state = evaluate(&entry, &alarm)
     if let since = entry.acquiringSince,
       entry.hasLock || entry.ticket == nil
-        || alarm.hasPassed(since.advanced(by: timing.gossipInterval))
+        || alarm.hasPassed(since.advanced(by: acquisitionPeriod))
     {
       entry.acquiringSince = nil
     }

@@ -9,7 +9,8 @@ extension HandOver {
   package mutating func handleLoaded(_ ticket: LockTicket, now: Instant) {
     change(ticket, now: now) { entry, ring in
       guard let load = entry.load.take() else { return }
-      ring.intake.recordLoad(taking: ring.now.since(load.startedAt), now: ring.now)
+      let time = ring.now.since(load.startedAt)
+      ring.intake.recordLoad(taking: time, concurrency: load.concurrency, now: ring.now)
       ring.intake.recordSuccess()
     }
   }
@@ -67,11 +68,21 @@ extension HandOver {
   func makeLoad() -> KeyEntry.Load? {
     // The limit doubles, so that a load that is merely slow succeeds in the end.
     let limit = max(timing.drain, timing.takeoverTimeout, 2 * intake.longestHang)
-    return view.rules.loadsKeys ? KeyEntry.Load(startedAt: now, timeLimit: limit) : nil
+    let load = KeyEntry.Load(startedAt: now, timeLimit: limit, concurrency: counts.loading + 1)
+    return view.rules.loadsKeys ? load : nil
   }
 
   /// Whether the member may take another key away from its holder.
   var hasRoomToLoad: Bool { counts.acquiring + counts.loading - counts.failing < intake.window }
+
+  /// How long an acquisition holds back others.
+  ///
+  /// Keys that drain slowly can arrive together, which matters the more the slower they load.
+  var acquisitionPeriod: TimeAmount {
+    guard view.rules.loadsKeys else { return timing.gossipInterval }
+    let load = intake.loadedAt == nil ? timing.gossipInterval : intake.longestLoad
+    return max(timing.gossipInterval, min(4 * load, timing.takeoverTimeout))
+  }
 
   private mutating func decline(_ entry: inout KeyEntry, hang: TimeAmount) {
     intake.recordFailure(hang: hang, now: now)

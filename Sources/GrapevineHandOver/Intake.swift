@@ -29,9 +29,13 @@ struct Intake: Sendable {
   /// Starts over with one key, since loads may have become slower.
   mutating func restart() { (window, shortestLoad) = (1, .max) }
 
-  mutating func recordLoad(taking time: TimeAmount, now: Instant) {
+  /// Records a load; `concurrency` counts it and those that were running when it began.
+  mutating func recordLoad(taking time: TimeAmount, concurrency: Int, now: Instant) {
     (shortestLoad, longestLoad, loadedAt) = (min(shortestLoad, time), max(longestLoad, time), now)
-    window = time <= shortestLoad + Self.queueingLimit ? window + 1 : max(1, window - 1)
+    let target = shortestLoad + Self.queueingLimit
+    guard time <= target else { return window = max(1, window - 1) }
+    // All keys of the window may arrive at once, and must then load within the target.
+    if window * time < concurrency * target { window += 1 }
   }
 
   mutating func recordSuccess() { (pause, pausedUntil) = (.zero, .zero) }

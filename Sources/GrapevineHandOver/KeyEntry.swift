@@ -24,6 +24,8 @@ struct KeyEntry: Sendable {
   struct Load: Sendable {
     let startedAt: Instant
     let timeLimit: TimeAmount
+    /// The number of loads that ran at its start, including itself.
+    let concurrency: Int
     var hasFailed: Bool = false
     var isReported: Bool = false
   }
