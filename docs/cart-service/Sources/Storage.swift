@@ -1,5 +1,6 @@
 import Foundation
 import Grapevine
+import NIOCore
 import NIOPosix
 
 /// Counters in a folder that all servers share; it stands in for a database with transactions.
@@ -39,9 +40,9 @@ struct Storage {
     Int]
   {
     let guardFile = open(file.path + ".lock", O_CREAT | O_RDWR, 0o600)
-    guard guardFile >= 0 else { throw CocoaError.error(.fileWriteUnknown, url: file) }
+    guard guardFile >= 0 else { throw IOError(errnoCode: errno, reason: file.path) }
     defer { close(guardFile) }
-    guard flock(guardFile, LOCK_EX) == 0 else { throw CocoaError.error(.fileLocking, url: file) }
+    guard flock(guardFile, LOCK_EX) == 0 else { throw IOError(errnoCode: errno, reason: file.path) }
     var table = Table()
     if FileManager.default.fileExists(atPath: file.path) {
       table = try JSONDecoder().decode(Table.self, from: Data(contentsOf: file))
