@@ -51,6 +51,18 @@ import Testing
     }
   }
 
+  @Test func `A receiver that hangs is counted and logged`() async throws {
+    let latch = Latch()
+    try await withTestCluster(size: 1, configure: warnings.configure) { cluster in
+      defer { latch.open() }
+      let node = cluster.nodes[0]
+      try node.receive("jobs") { if $0.text == "hang" { await latch.pass() } }
+      for text in ["quick", "hang"] { try node.broadcast("jobs", text) }
+      try await cluster.until(timeout: testTimeout) { warnings.count(of: "a receiver is") == 1 }
+      #expect(node.metrics.failures?.stuckHandlers == 1)
+    }
+  }
+
   @Test func `A candidate asks its store again after an error`() async throws {
     struct Store: LockStore {
       let hasFailed: Locked<Bool> = Locked(false)

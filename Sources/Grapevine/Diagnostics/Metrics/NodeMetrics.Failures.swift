@@ -3,7 +3,7 @@ extension NodeMetrics {
   public struct Failures: Sendable, Hashable, Codable {
     /// Handlers of `answer` and `serve` that threw.
     public internal(set) var failedHandlers: Int = 0
-    /// Handlers that still ran long after their callers' timeouts.
+    /// Handlers that still ran long after their callers' timeouts, or for 10 s on one message.
     public internal(set) var stuckHandlers: Int = 0
     /// Incoming calls that the node refused because it was overloaded.
     public internal(set) var refusedCalls: Int = 0

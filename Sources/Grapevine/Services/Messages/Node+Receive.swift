@@ -30,8 +30,20 @@ extension Node {
     onMissed: (@Sendable (_ count: Int) async -> Void)? = nil
   ) throws(NodeError) -> WatchToken {
     let messages = try messages(topic)
+    let watchdog = Watchdog(on: loop) { [failures = hub.failures] in
+      failures.record(
+        \.stuckHandlers,
+        of: topic,
+        .warning,
+        "a receiver is stuck on one message",
+        ["topic": topic, "fix": "find out what the handler waits for"]
+      )
+    }
     let task = Task { [log, tracer = hub.messages.tracer] in
+      defer { watchdog.stop() }
       while let (notice, call) = await messages.next() {
+        watchdog.beginRun()
+        defer { watchdog.endRun() }
         switch notice {
         case .message(let message):
           if let tracer, let call {
