@@ -64,7 +64,11 @@ struct StatusRoutes: Sendable {
     if let ring = node.runtime.inspectEngine({ $0.firstRingWithoutVote(now: $1) }) {
       return "the node doesn't vote in “\(ring)” yet"
     }
-    if let ring = node.services.withLock({ Array($0) }).first(where: { !$0.canServe }) {
+    let services = node.services.withLock { Array($0) }
+    if !services.isEmpty, node.runtime.inspectEngine({ $0.report(now: $1).isInMinority }) {
+      return "most members don't answer"
+    }
+    if let ring = services.first(where: { !$0.canServe }) {
       return "no shard of “\(ring.prefix)” is loaded"
     }
     return isReady?(node) ?? true ? nil : "the program's condition doesn't hold"

@@ -41,6 +41,19 @@ import Testing
     }
   }
 
+  @Test func `A server isn't ready while it is in a minority`() async throws {
+    let carts = ClusterQuestion<Int, Int>("carts").sharded(into: 6)
+    try await withTestCluster(size: 3, configure: Self.configure) { cluster in
+      cluster.run { try await $0.serve(carts, load: { _ in }, answer: { $2 }) }
+      let node = cluster.nodes[0]
+      try await shows(node, "/locks", #""holder":"node-2""#)
+      cluster.cut([node])
+      try await shows(node, "/ready", "most members don't answer")
+      cluster.heal()
+      try await shows(node, "/status", #""ready":true"#)
+    }
+  }
+
   @Test func `A follower shows that it is in a minority until the cut heals`() async throws {
     try await withTestCluster(size: 3, configure: Self.configure) { cluster in
       cluster.run { try await $0.lead("a") { await $0.waitUntilLost() } }
