@@ -60,10 +60,12 @@ notice() {
   local mutation=$1 results=$results/$1
   mkdir -p "$results"
   if [[ $mutation == lock-forgets-grants ]]; then
-    # One seed in several hundred shows this fault and the next. The search starts at a known one.
-    trials_notice "$mutation" 424 1000 simulate-locks
+    # One seed in several hundred shows each of these three faults. The search starts at a known one.
+    trials_notice "$mutation" 553 1000 simulate-locks
   elif [[ $mutation == majority-votes-at-once ]]; then
     trials_notice "$mutation" 261 1000 simulate-locks --majority
+  elif [[ $mutation == majority-leaver-votes ]]; then
+    trials_notice "$mutation" 483 1000 simulate-locks --majority
   elif [[ $mutation == lock-* ]]; then
     trials_notice "$mutation" 1 100 simulate-locks
   elif [[ $mutation == majority-* && -v promises[$mutation] ]]; then
