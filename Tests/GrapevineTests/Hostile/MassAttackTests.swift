@@ -80,7 +80,8 @@ extension HostileTests {
       try await arena.withstand("1600 invented members", allowsDowns: true) {
         socket.send(inventions, to: arena.target, of: key)
       }
-      #expect(try await arena.counter("known") > 1_000)
+      // On a slow machine, many have already expired.
+      #expect(try await arena.counter("met") > 1_000)
       var slowest = TimeAmount.zero
       // Detection is slow here; the next test uses fewer members to show that all of them expire.
       let rest = Arena.hasFullSize ? 3 : Arena.isSanitized ? 1_550 : 1_400

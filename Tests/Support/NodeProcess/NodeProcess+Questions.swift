@@ -66,6 +66,7 @@ extension NodeProcess {
       answered \(metrics.packetsOut) drops \(metrics.drops.total) \
       streams \(metrics.streamsIn) refused \(metrics.streamsRefused) \
       known \(node.memberCount) live \(node.liveMemberCount) limited \(metrics.stateRefused) \
+      met \(node.memberCount + node.metrics.members.buried) \
       pushes \(metrics.pushPacketsOut) reasons: \(metrics.drops)
       """
   }
