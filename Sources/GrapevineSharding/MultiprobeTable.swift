@@ -35,6 +35,36 @@ struct MultiprobeTable: PlacementTable {
     }
   }
 
+  /// Orders the peers by their distance from the nearest probe.
+  ///
+  /// ``forEachOwner(of:_:)`` continues from the first owner's token, so all change with that owner.
+  @usableFromInline
+  func forEachStableOwner(of key: UInt64, _ body: (Int) -> Bool) {
+    // Two cursors move away from each probe, one in each direction.
+    var cursors: [(probe: UInt64, index: Int, step: Int)] = []
+    cursors.reserveCapacity(2 * Self.probeCount)
+    var probe = Self.secondKey(of: key)
+    let step = Self.secondKey(of: probe)
+    for _ in 0..<Self.probeCount {
+      let above = tokens.firstIndex(from: probe)
+      if above > 0 { cursors.append((probe, above - 1, -1)) }
+      if above < tokens.count { cursors.append((probe, above, 1)) }
+      probe = probe &+ step
+    }
+    func distance(_ cursor: Int) -> UInt64 {
+      Self.distance(tokens.tokens[cursors[cursor].index], cursors[cursor].probe)
+    }
+    var seen = SeenOwners(of: tokens.count)
+    while seen.count < tokens.count,
+      let nearest = cursors.indices.min(by: { distance($0) < distance($1) })
+    {
+      let owner = Int(tokens.owners[cursors[nearest].index])
+      if seen.insert(owner), !body(owner) { return }
+      cursors[nearest].index += cursors[nearest].step
+      if !(0..<tokens.count).contains(cursors[nearest].index) { cursors.remove(at: nearest) }
+    }
+  }
+
   private func tokenIndex(of key: UInt64) -> Int {
     var probe = Self.secondKey(of: key)
     let step = Self.secondKey(of: probe)

@@ -19,6 +19,14 @@ protocol PlacementTable: Sendable {
 
   /// Calls `body` with each owner of a key in order of preference, until it returns false.
   func forEachOwner(of key: UInt64, _ body: (Int) -> Bool)
+
+  /// Does the same, in an order that the removal of peers doesn't change for the others.
+  func forEachStableOwner(of key: UInt64, _ body: (Int) -> Bool)
+}
+
+extension PlacementTable {
+  @usableFromInline
+  func forEachStableOwner(of key: UInt64, _ body: (Int) -> Bool) { forEachOwner(of: key, body) }
 }
 
 /// The shared implementation of all sharders, with separate peer lists and tables for reads and
@@ -46,6 +54,8 @@ final class PlacementStorage<Peer: ShardPeer, Table: PlacementTable>: Sendable {
   @usableFromInline let writers: [Peer]
   @usableFromInline let readTable: Table
   @usableFromInline let writeTable: Table
+  /// The number of readers and of writers in each zone.
+  @usableFromInline let zoneSizes: (read: [Int], write: [Int])
 
   @inlinable
   init(readers: [Peer], writers: [Peer], readTable: Table, writeTable: Table) {
@@ -53,6 +63,7 @@ final class PlacementStorage<Peer: ShardPeer, Table: PlacementTable>: Sendable {
     self.writers = writers
     self.readTable = readTable
     self.writeTable = writeTable
+    zoneSizes = (ZoneSpread.sizes(readers), ZoneSpread.sizes(writers))
   }
 }
 
@@ -92,6 +103,7 @@ extension Placement {
     }
   }
 
+  @inlinable
   func table(for operation: ShardOperation) -> Table {
     switch operation {
     case .read: readTable
@@ -136,6 +148,22 @@ extension Placement {
   }
 
   @inlinable
+  func owners(
+    of key: ShardKey,
+    count: Int,
+    for operation: ShardOperation,
+    acrossZones: Bool
+  ) throws(ShardingError) -> [Peer] {
+    let sizes = operation == .read ? storage.zoneSizes.read : storage.zoneSizes.write
+    guard acrossZones, var spread = ZoneSpread<Peer>(count: count, sizes: sizes) else {
+      return try owners(of: key, count: count, for: operation)
+    }
+    let peers = peers(for: operation)
+    table(for: operation).forEachStableOwner(of: key.rawValue) { spread.offer(peers[$0]) }
+    return spread.owners
+  }
+
+  @inlinable
   func forEachOwner(
     of key: ShardKey,
     for operation: ShardOperation,
@@ -157,7 +185,7 @@ extension Placement {
     return readTable.memorySize + (isShared ? 0 : writeTable.memorySize)
   }
 
-  /// Hashes the algorithm's ID and each peer's name, state and normalized weight.
+  /// Hashes the algorithm's ID and each peer's name, state, normalized weight and zone.
   func fingerprint(algorithm: UInt64) -> UInt64 {
     let weights = readers.map { Roster.clamped(weight: $0.weight) }
     var stream = XXH64.Stream(seed: algorithm)
@@ -167,6 +195,10 @@ extension Placement {
       stream.append(contentsOf: name)
       stream.append(peer.state.rawValue)
       stream.append(littleEndian: UInt64(share))
+      guard let zone = peer.zone?.utf8 else { continue }
+      // No name has such a length, so the zone can't pass for the next peer.
+      stream.append(littleEndian: ~UInt64(zone.count))
+      stream.append(contentsOf: zone)
     }
     return stream.value
   }

@@ -57,6 +57,19 @@ public struct Rendezvous<Peer: ShardPeer>: Sharder {
     try placement.owners(of: key, count: count, for: operation)
   }
 
+  /// Returns `count` different peers that own `key`; `acrossZones` spreads them evenly over zones.
+  ///
+  /// - Throws: As ``owners(of:count:for:)``.
+  @inlinable
+  public func owners(
+    of key: ShardKey,
+    count: Int,
+    for operation: ShardOperation,
+    acrossZones: Bool
+  ) throws(ShardingError) -> [Peer] {
+    try placement.owners(of: key, count: count, for: operation, acrossZones: acrossZones)
+  }
+
   /// Calls `body` with each owner of `key` in order of preference, until it returns false.
   @inlinable
   public func forEachOwner(

@@ -11,11 +11,15 @@ public protocol ShardPeer: Sendable {
   /// Values are clamped to the range 1 to 10,000. If all peers have the weight 100, placement
   /// matches ckit's. ``Multiprobe`` ignores weights.
   var weight: Int { get }
+  /// The peer's zone; nil by default. Peers without a zone count as one further zone.
+  var zone: String? { get }
 }
 
 extension ShardPeer {
   /// The default weight, 100.
   public var weight: Int { 100 }
+  /// No zone.
+  public var zone: String? { nil }
 }
 
 /// An error from looking up an owner or creating a sharder.

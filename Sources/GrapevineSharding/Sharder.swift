@@ -30,6 +30,19 @@ public protocol Sharder<Peer>: Sendable {
     for operation: ShardOperation
   ) throws(ShardingError) -> [Peer]
 
+  /// Returns `count` different peers that own `key`; `acrossZones` spreads them evenly over zones.
+  ///
+  /// No zone gets a second owner before each zone has one, and so on. The first owner is always
+  /// that of ``owner(of:for:)``.
+  ///
+  /// - Throws: As ``owners(of:count:for:)``.
+  func owners(
+    of key: ShardKey,
+    count: Int,
+    for operation: ShardOperation,
+    acrossZones: Bool
+  ) throws(ShardingError) -> [Peer]
+
   /// Calls `body` with each owner of `key` in order of preference, until it returns false.
   func forEachOwner(of key: ShardKey, for operation: ShardOperation, _ body: (Peer) -> Bool)
 

@@ -6,6 +6,7 @@ struct TestPeer: ShardPeer, Equatable {
   var name: String
   var state = PeerState.participant
   var weight = 100
+  var zone: String?
 
   init(_ name: String, _ state: PeerState = .participant, weight: Int = 100) {
     self.name = name

@@ -1,0 +1,38 @@
+// Spreads a key's owners over zones, and orders them for a caller in one of those zones.
+extension Sharder {
+  /// Returns `count` different peers that own `key`; `acrossZones` spreads them evenly over zones.
+  ///
+  /// - Throws: As ``owners(of:count:for:)``.
+  /// - Complexity: O(number of peers).
+  public func owners(
+    of key: ShardKey,
+    count: Int,
+    for operation: ShardOperation,
+    acrossZones: Bool
+  ) throws(ShardingError) -> [Peer] {
+    let sizes =
+      acrossZones ? ZoneSpread.sizes(peers.filter { $0.state.isEligible(for: operation) }) : []
+    guard var spread = ZoneSpread<Peer>(count: count, sizes: sizes) else {
+      return try owners(of: key, count: count, for: operation)
+    }
+    forEachOwner(of: key, for: operation) { spread.offer($0) }
+    return spread.owners
+  }
+
+  /// Returns the same owners as ``owners(of:count:for:acrossZones:)``, those in `zone` first.
+  ///
+  /// A `zone` of nil leaves the order unchanged.
+  ///
+  /// - Throws: As ``owners(of:count:for:)``.
+  public func owners(
+    of key: ShardKey,
+    count: Int,
+    for operation: ShardOperation,
+    acrossZones: Bool = false,
+    preferring zone: String?
+  ) throws(ShardingError) -> [Peer] {
+    let owners = try owners(of: key, count: count, for: operation, acrossZones: acrossZones)
+    guard let zone else { return owners }
+    return owners.filter { $0.zone == zone } + owners.filter { $0.zone != zone }
+  }
+}
