@@ -69,6 +69,16 @@ extension GossipConfiguration {
     try check("messages.rateLimit", messages.rateLimit, 16_384...(1 << 40))
   }
 
+  /// Checks a zone's name, without the white space around it.
+  package func check(zone: String) throws(InvalidConfiguration) {
+    let name = zone.trimmed.utf8
+    guard ZoneName.isValid(name) else {
+      throw InvalidConfiguration(name: "zone", value: zone, rule: ZoneName.rule)
+    }
+    let rule = "at least \(name.count), the length of the zone's name"
+    try check("valueSizeLimit", "\(valueSizeLimit)", valueSizeLimit >= name.count, rule)
+  }
+
   private func check(
     _ name: String,
     _ value: Int,

@@ -266,6 +266,9 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// Whether packets travel over connections instead of UDP; it follows from the node's transport.
   package var sendsOverConnections: Bool = false
 
+  /// The node's zone; programs set it beside the node's name, where no preset replaces it.
+  package var zone: String?
+
   /// The smallest ``maximumPacketSize`` allowed.
   package static let packetSizeMinimum = 512
 

@@ -34,7 +34,7 @@ extension Engine {
     }
     guard isLarge, count > limit else { return (count, entries) }
     let reserved =
-      [ReservedKeys.leaving, ReservedKeys.participant, ReservedKeys.sealing]
+      [ReservedKeys.leaving, ReservedKeys.participant, ReservedKeys.sealing, ReservedKeys.zone]
       + rings.flatMap { [$0.key, $0.changesKey] }
     return (state.liveCount - reserved.count(where: state.has), entries)
   }

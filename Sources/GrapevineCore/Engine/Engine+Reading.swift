@@ -165,6 +165,7 @@ extension Engine {
     return Member(
       id: record.id,
       address: record.endpoint,
+      zone: record.state.zone,
       version: record.state.version,
       hasLeft: record.status.state == .left,
       isLeaving: record.isLive

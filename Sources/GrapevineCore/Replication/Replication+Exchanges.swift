@@ -1,5 +1,8 @@
 // Handles exchanges and pulls, and keeps the sections that arrive in pieces or too early.
 extension Replication {
+  /// The expected number of a zone's members that answer if each gets a heartbeat from afar.
+  private static var farExchangeCount: Int { 2 }
+
   /// Returns whether this node is still learning of many members.
   func isCatchingUp(_ node: LocalNode) -> Bool { antiEntropy.catchUp.isInProgress(node) }
 
@@ -19,6 +22,14 @@ extension Replication {
     let isRedundant = isPaced || heartbeat.isScheduled && writes.isBusy(node)
     if isRedundant, !isUrgent, heartbeat.memberCount == node.members.count {
       guard heartbeat.isScheduled, node.random.chance(1, outOf: 4) else { return false }
+    }
+    // Each member of the zone would fetch the same changes, so most compare with a near one.
+    if !isUrgent, !isPaced, heartbeat.memberCount == node.members.count,
+      node.isFar(peer), node.random.index(node.nearPeers.count + 1) >= Self.farExchangeCount,
+      let slot = node.randomNearMember()
+    {
+      Heartbeats.send(to: node.members.endpoint(inSlot: slot), &node)
+      return false
     }
     return antiEntropy.handleMismatch(
       in: heartbeat,
@@ -47,7 +58,7 @@ extension Replication {
     if !links.areFree, links.own != .full, let entry = result.stalled, entry.progress.version < .max
     {
       let hint = Hint(key: entry.key, version: entry.progress.version + 1)
-      flow.addGap(hint, from: peer, .answer, now: node.clock)
+      flow.addGap(hint, from: peer, .answer, node)
     }
     if result.isPull { writes.cleanRun.end() }
     // A writer doesn't see its own link drop a push, but the pulls that follow.
@@ -94,7 +105,7 @@ extension Replication {
     if outcome.isBehind, node.members.contains(peer), let wanted {
       // The rest of an exchange's burst may still be on its way, like a push.
       let cause: Gaps.Cause = flow.pulls.isWaiting(for: peer) ? .answer : .push
-      flow.addGap(Hint(key: section.key, version: wanted), from: peer, cause, now: node.clock)
+      flow.addGap(Hint(key: section.key, version: wanted), from: peer, cause, node)
     }
     if outcome.hasTombstone, node.tombstones.allowSend(section.key, now: node.clock) {
       delta.tombstones.append(section.key)

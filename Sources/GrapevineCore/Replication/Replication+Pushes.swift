@@ -16,7 +16,7 @@ extension Replication {
         writes.collector.adopt(turn &- 1, now: node.clock)
         guard node.configuration.push == .tree else { return false }
         let sections = copy(bytes, changes.offset..<changes.end)
-        writes.collector.add(sections, trees(network, node), &node)
+        writes.collector.add(sections, isLocal: head.isLocal, trees(network, node), &node)
         if flow.detached.contains(peer) { Upload.acknowledge(sections, of: peer, &node) }
         return false
       }
@@ -62,7 +62,7 @@ extension Replication {
         guard hint.key != node.key, let slot = node.members.slot(of: hint.key),
           node.members.state(slot).version < hint.version
         else { continue }
-        flow.addGap(hint, from: peer, .push, now: node.clock)
+        flow.addGap(hint, from: peer, .push, node)
       }
     case .turn, .piece, .hints, nil: break
     }
@@ -117,7 +117,7 @@ extension Replication {
     if case .piece = section.signal, outcome.missingBase == nil {
       lead = peer == section.key ? 2 : 1
     }
-    flow.addGap(hint, from: peer, section.isOffer ? .offer : .push, lead: lead, now: node.clock)
+    flow.addGap(hint, from: peer, section.isOffer ? .offer : .push, lead: lead, node)
   }
 
   /// Counts the bytes of a received push and of its forwarded copies toward the link's load.

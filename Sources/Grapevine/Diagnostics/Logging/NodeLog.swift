@@ -197,6 +197,12 @@ extension NodeLog {
           "fix": mistake.fix,
         ]
       )
+    case .crowdedZone(let zone, let status):
+      append(
+        .warning,
+        "a majority depends on one zone",
+        ["ring": status.ring, "majorityOf": "\(status.size)", "zone": zone.name, "fix": zone.fix]
+      )
     case .suspected, .refuted, .changed, .announced, .leaseRenewed: break
     }
   }

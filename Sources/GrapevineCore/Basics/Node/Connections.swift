@@ -41,9 +41,9 @@ extension LocalNode {
     configuration.sendsOverConnections && livePeerCount > Connections.meshLimit
   }
 
-  /// The slots of a few live members after this node on the circle, and of its observers.
+  /// The slots of a few live members after this node in its zone, and of its observers.
   var contacts: [Int] {
-    let circle = LiveSlots(on: Arc(excluding: key), in: members)
+    let circle = nearPeers
     let after = Connections.distances(among: circle.count).map { circle[$0 - 1] }
     let observers = connections.observers.compactMap(members.slot(of:))
     return after + observers.filter { members.isLive($0) && !after.contains($0) }

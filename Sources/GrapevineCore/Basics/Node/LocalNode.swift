@@ -46,7 +46,8 @@ package struct LocalNode: Sendable {
     settings = Settings(configuration, startedAt: now)
     interval = TimeAmount(configuration.interval)
     random = Xoshiro256(seed: seed)
-    members = MemberTable(hash: SipHash(key0: random.next(), key1: random.next()))
+    let hash = SipHash(key0: random.next(), key1: random.next())
+    members = MemberTable(hash: hash, indexesZones: configuration.zone != nil)
     instance = random.next()
     acks = AckTable(after: SequenceNumber(truncatingIfNeeded: random.next()))
     tombstones = MemberTombstones(
@@ -68,6 +69,8 @@ package struct LocalNode: Sendable {
         state: members.emptyState
       )
     )
+    guard let zone = configuration.zone else { return }
+    _ = members.update(slot) { $0.state.set(key: ReservedKeys.zone, value: Array(zone.utf8)) }
   }
 }
 

@@ -14,6 +14,8 @@ package enum Detail: Sendable, Hashable {
   /// This node has reached or lost the majority of a ring.
   case majority(MajorityStatus)
   case majorityMistake(MajorityStatus.Mistake, MajorityStatus)
+  /// A majority ring has come to depend on one zone.
+  case crowdedZone(MajorityStatus.CrowdedZone, MajorityStatus)
   case leaseRenewed
 }
 

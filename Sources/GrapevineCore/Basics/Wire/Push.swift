@@ -5,14 +5,19 @@ package struct PushHeader: Hashable, Sendable {
   /// The number of hops so far, including the hop to the receiver; 1 if the origin sent the packet.
   package var hops: UInt8
   package var arc: Arc
+  /// Whether the push stays in the receiver's zone; only a member with a zone gets such a push.
+  package var isLocal: Bool
 
-  package init(hops: UInt8, arc: Arc) {
+  private static var localFlag: UInt8 { 0x80 }
+
+  package init(hops: UInt8, arc: Arc, isLocal: Bool = false) {
     self.hops = hops
     self.arc = arc
+    self.isLocal = isLocal
   }
 
   package func write(to bytes: inout [UInt8]) {
-    bytes.append(hops)
+    bytes.append(hops | (isLocal ? Self.localFlag : 0))
     bytes.appendFixed(arc.lower.rawValue, size: 8)
     bytes.appendFixed(arc.upper.rawValue, size: 8)
   }
@@ -21,11 +26,12 @@ package struct PushHeader: Hashable, Sendable {
     _ bytes: Span<UInt8>,
     _ reader: inout WireReader
   ) throws(MalformedDatagram) -> PushHeader {
-    let hops = try reader.byte(bytes)
+    let first = try reader.byte(bytes)
+    let hops = first & ~localFlag
     guard hops > 0 else { throw .malformed }
     let lower = MemberKey(rawValue: try reader.fixed(bytes, size: 8))
     let upper = MemberKey(rawValue: try reader.fixed(bytes, size: 8))
-    return PushHeader(hops: hops, arc: Arc(lower: lower, upper: upper))
+    return PushHeader(hops: hops, arc: Arc(lower: lower, upper: upper), isLocal: first != hops)
   }
 
   /// Validates the sections of a push without storing anything; `start` must be past the header.

@@ -3,16 +3,22 @@ import GrapevineHashing
 /// Gathers the changes of many writers into one push, while it is this node's turn.
 ///
 /// Each shared push carries the number of the current turn, from which every node computes one
-/// collector in each ``Lane``. Nodes needn't agree: a further collector only costs packets.
+/// collector in each ``Lane`` of each zone. Nodes needn't agree: a further collector only costs
+/// packets.
 struct Collector: Sendable {
+  private struct Batch {
+    var changes: [UInt8] = []
+    var dueAt: Instant = .never
+    /// The hashes of the last submissions.
+    var recent: [SequenceNumber] = []
+  }
+
   private(set) var turn: UInt32 = 0
-  private(set) var dueAt: Instant = .never
-  private var batch: [UInt8] = []
+  /// The changes for all members, and those for this node's zone.
+  private var batches: (all: Batch, local: Batch) = (Batch(), Batch())
   /// The bytes that this node has pushed in the current turn.
   private var turnSize: Int = 0
   private var turnStart: Instant = .zero
-  /// The hashes of the last submissions.
-  private var recent: [SequenceNumber] = []
 
   /// The longest time that a change waits for others.
   static var delay: TimeAmount { .milliseconds(20) }
@@ -21,6 +27,13 @@ struct Collector: Sendable {
   private static var recentLimit: Int { 32 }
   /// The number of members above which a small and a full packet are submitted twice.
   private static var doublingSizes: (small: Int, full: Int) { (64, 16) }
+
+  var dueAt: Instant { min(batches.all.dueAt, batches.local.dueAt) }
+
+  private subscript(isLocal: Bool) -> Batch {
+    _read { yield isLocal ? batches.local : batches.all }
+    _modify { if isLocal { yield &batches.local } else { yield &batches.all } }
+  }
 
   /// Returns the room for changes in a shared push, in bytes.
   static func capacity(_ node: borrowing LocalNode) -> Int {
@@ -52,49 +65,69 @@ struct Collector: Sendable {
     if node.clock.since(turnStart) >= node.interval { passTurn(node) }
     // A full packet leaves any member at once. Random members share that load best.
     let isFull = Self.isFull(sections, node)
-    let (rank, laneCount) = (isFull ? Self.randomRank(&node) : rank(node), trees.laneCount(node))
+    let (home, laneCount) = (node.home, trees.laneCount(node))
+    let rank = isFull ? Self.randomRank(&node) : rank(in: home, node)
+    // Each zone collects for itself, unless the copies would load this node's link.
+    let isLocal = node.usesZones && !isFull && trees.link == .free
     // A lost submission costs every member a copy, and a second one adds little to their packets.
     let size = isFull ? Self.doublingSizes.full : Self.doublingSizes.small
-    let copyCount = laneCount > 1 && node.members.liveCount > size ? 2 : 1
-    var remoteCount: Int = 0
+    let count = (isLocal ? home : .all).count(in: node.members)
+    let copyCount = laneCount > 1 && count > size ? 2 : 1
+    var mayWait = isLocal
     for index in (0..<laneCount).reversed() {
       let lane = Lane(ofRank: rank + index, count: laneCount)
-      let slot = Self.slot(from: rank, in: lane, isSelfEligible: !isFull, trees, node)
-      if isDirect, index == laneCount - 1 {
+      guard !isDirect || index < laneCount - 1 else {
         trees.share(sections, turn: turn, in: lane, &node)
-      } else if slot == node.slot {
-        add(sections, trees, &node)
-      } else {
-        send(sections, count: copyCount, to: slot, &node)
-        remoteCount += 1
+        continue
       }
+      var slot = trees.carrier(from: rank, in: lane, of: home, isSelfEligible: !isFull, node)
+      if slot == nil, trees.link != .free {
+        slot = trees.carrier(from: rank, in: lane, of: .all, isSelfEligible: !isFull, node)
+      }
+      if let slot, slot != node.slot {
+        send(sections, count: copyCount, to: slot, isLocal: isLocal, &node)
+        mayWait = true
+      } else if slot == nil, isFull, node.usesZones {
+        // A member of another zone would forward in a lane of its own zone.
+        trees.share(sections, turn: turn, in: lane, &node)
+      } else {
+        add(sections, isLocal: isLocal, trees, &node)
+      }
+      if isLocal { sendToOtherZones(sections, in: lane, trees, &node) }
     }
-    return remoteCount > 0 && !isDirect
+    return mayWait && !isDirect
   }
 
   /// Adds sections to the next push, unless they are a copy of recent ones.
-  mutating func add(_ sections: [UInt8], _ trees: Trees, _ node: inout LocalNode) {
-    let number = Upload.number(of: sections)
-    guard !recent.contains(number) else { return }
-    if recent.count == Self.recentLimit { recent.removeFirst() }
-    recent.append(number)
-    if batch.count + sections.count > Self.capacity(node) { flush(trees, &node) }
-    batch += sections
-    dueAt = min(dueAt, node.clock.advanced(by: Self.delay))
-    if batch.count + sections.count > Self.capacity(node) { flush(trees, &node) }
+  mutating func add(_ sections: [UInt8], isLocal: Bool, _ trees: Trees, _ node: inout LocalNode) {
+    let (number, limit) = (Upload.number(of: sections), Self.capacity(node) - sections.count)
+    guard !self[isLocal].recent.contains(number) else { return }
+    if self[isLocal].recent.count == Self.recentLimit { self[isLocal].recent.removeFirst() }
+    self[isLocal].recent.append(number)
+    if self[isLocal].changes.count > limit { flush(isLocal: isLocal, trees, &node) }
+    self[isLocal].changes += sections
+    self[isLocal].dueAt = min(self[isLocal].dueAt, node.clock.advanced(by: Self.delay))
+    if self[isLocal].changes.count > limit { flush(isLocal: isLocal, trees, &node) }
   }
 
   mutating func flush(_ trees: Trees, _ node: inout LocalNode) {
-    dueAt = .never
-    guard !batch.isEmpty else { return }
-    turnSize += batch.count
-    let lane = trees.ownLane(node)
+    flush(isLocal: false, trees, &node)
+    flush(isLocal: true, trees, &node)
+  }
+
+  private mutating func flush(isLocal: Bool, _ trees: Trees, _ node: inout LocalNode) {
+    self[isLocal].dueAt = .never
+    let changes = exchange(&self[isLocal].changes, with: [])
+    guard !changes.isEmpty else { return }
+    turnSize += changes.count
+    let home = node.home
+    let lane = trees.ownLane(in: home, node)
     if turnSize >= Self.packetsPerTurn * Self.capacity(node),
-      Self.slot(from: rank(node), in: lane, trees, node) == node.slot
+      trees.carrier(from: rank(in: home, node), in: lane, of: home, node) ?? node.slot == node.slot
     {
       passTurn(node)
     }
-    trees.share(exchange(&batch, with: []), turn: turn, in: lane, &node)
+    trees.share(changes, turn: turn, in: lane, isLocal: isLocal, &node)
   }
 
   /// Returns the sections behind the section that carries a turn.
@@ -111,8 +144,31 @@ struct Collector: Sendable {
     if !node.prefersContacts { adopt(turn &+ 1, now: node.clock) }
   }
 
-  private func send(_ sections: [UInt8], count: Int, to slot: Int, _ node: inout LocalNode) {
-    let branch = Trees.Branch(slot: slot, arc: Arc(submittingTo: node.members.key(inSlot: slot)))
+  private func sendToOtherZones(
+    _ sections: [UInt8],
+    in lane: Lane,
+    _ trees: Trees,
+    _ node: inout LocalNode
+  ) {
+    for zone in node.namedZones where zone.zone != node.configuration.zone {
+      // If a lane of a small zone has no member, another member gets both copies.
+      let rank = rank(in: zone, node)
+      let slot =
+        trees.carrier(from: rank, in: lane, of: zone, node)
+        ?? trees.carrier(from: rank, in: Lane(ofRank: 0, count: 1), of: zone, node)
+      if let slot { send(sections, count: 1, to: slot, isLocal: true, &node) }
+    }
+  }
+
+  private func send(
+    _ sections: [UInt8],
+    count: Int,
+    to slot: Int,
+    isLocal: Bool,
+    _ node: inout LocalNode
+  ) {
+    let arc = Arc(submittingTo: node.members.key(inSlot: slot))
+    let branch = Trees.Branch(slot: slot, arc: arc, isLocal: isLocal)
     node.metrics.pushesOut += 1
     // The submission names the next turn. A collector of an older release forwards it unchanged,
     // and so passes the turn on.
@@ -120,31 +176,14 @@ struct Collector: Sendable {
     for _ in 0..<count { Trees.send(bytes, to: branch, hops: 1, &node) }
   }
 
-  /// Returns the place on the circle from which the collectors of this turn follow.
-  private func rank(_ node: borrowing LocalNode) -> Int {
-    Int(mix64(UInt64(turn), 0) % UInt64(max(1, node.members.liveCount)))
+  /// Returns the place on a circle from which the collectors of this turn follow.
+  private func rank(in circle: Circle, _ node: borrowing LocalNode) -> Int {
+    Int(mix64(UInt64(turn), 0) % UInt64(max(1, circle.count(in: node.members))))
   }
 
   private static func randomRank(_ node: inout LocalNode) -> Int {
-    let slot = node.randomLiveMember() ?? node.slot
-    return node.members.liveRank(atOrAbove: node.members.key(inSlot: slot))
-  }
-
-  /// Returns a lane's first member from a rank on that can collect, or this node if there is none.
-  private static func slot(
-    from rank: Int,
-    in lane: Lane,
-    isSelfEligible: Bool = true,
-    _ trees: Trees,
-    _ node: borrowing LocalNode
-  ) -> Int {
-    let (count, own) = (node.members.liveCount, node.slot)
-    for step in 0..<count {
-      let slot = node.members.slot(atLiveRank: (rank + step) % count)
-      guard isSelfEligible || slot != own, lane.contains(slot, in: node.members) else { continue }
-      if trees.canCarry(slot, in: node.members) { return slot }
-    }
-    return own
+    let slot = node.randomNearMember() ?? node.slot
+    return node.home.rank(atOrAbove: node.members.key(inSlot: slot), in: node.members)
   }
 }
 

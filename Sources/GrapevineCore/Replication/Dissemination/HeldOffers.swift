@@ -37,7 +37,7 @@ struct HeldOffers: Sendable {
     // Each receiver fetches the change from this node, so the tree is that of a large push.
     let branches =
       turn == nil
-      ? trees.branches(of: header.arc, hops: header.hops, &node)
+      ? trees.branches(after: header, &node)
       : trees.sharedBranches(after: header, size: StatePush.sizeLimit, in: nil, &node)
     if !branches.isEmpty { node.metrics.pushesOut += 1 }
     for branch in branches { Trees.send(bytes, to: branch, hops: header.hops + 1, &node) }
@@ -52,6 +52,7 @@ struct HeldOffers: Sendable {
   ) {
     let known = offers.firstIndex {
       $0.key == key && $0.header.arc == header.arc && $0.isShared == isShared
+        && $0.header.isLocal == header.isLocal
     }
     if let known {
       (offers[known].latest, offers[known].arrivedAt) = (max(offers[known].latest, version), now)

@@ -1,7 +1,8 @@
 /// Tells an observer which replicas have just grown, so that it can pull what it has missed.
 ///
 /// Each member is the first observer of one other member. So every member hears of every change,
-/// whichever way its pushes took, and even if the writer never writes again.
+/// whichever way its pushes took, and even if the writer never writes again. A member with a zone
+/// hears of it from its predecessor in that zone instead.
 struct Hints: Sendable {
   /// How a change has arrived.
   enum Arrival {
@@ -50,11 +51,44 @@ struct Hints: Sendable {
     keys.removeAll(keepingCapacity: true)
     (hasRepair, dueAt, wideCount) = (false, .never, wideCount + (isWide ? 1 : 0))
     let section = Hint.section(naming: hints)
-    for observer in observers where !section.isEmpty && !trees.detached.contains(observer) {
-      guard let slot = node.members.slot(of: observer) else { continue }
-      let branch = Trees.Branch(slot: slot, arc: Arc(lower: observer, upper: observer))
-      Trees.send(section, to: branch, hops: 1, &node)
-      guard isWide else { return }
+    guard !section.isEmpty else { return }
+    func send(to slot: Int) {
+      let key = node.members.key(inSlot: slot)
+      Trees.send(
+        section,
+        to: Trees.Branch(slot: slot, arc: Arc(lower: key, upper: key)),
+        hops: 1,
+        &node
+      )
     }
+    for observer in observers where !trees.detached.contains(observer) {
+      guard let slot = node.members.slot(of: observer) else { continue }
+      if !node.usesZones || node.members.state(slot).zone == nil { send(to: slot) }
+      guard isWide else { break }
+    }
+    guard node.usesZones else { return }
+    for slot in Self.zonedReceivers(count: isWide ? observers.count : 1, trees, &node) {
+      send(to: slot)
+    }
+  }
+
+  /// Returns up to `count` members of this node's zone: the next one, and random ones.
+  ///
+  /// A whole zone can miss a change, so the first member of each zone also tells the next zone.
+  private static func zonedReceivers(count: Int, _ trees: Trees, _ node: inout LocalNode) -> [Int] {
+    func first(in zone: Circle) -> Int? {
+      LiveSlots(on: Arc(excluding: node.key), of: zone, in: node.members)
+        .first { trees.canCarry($0, in: node.members) }
+    }
+    var slots = [first(in: node.home)].compactMap(\.self)
+    for _ in (0..<count).dropFirst() {
+      guard let slot = node.randomNearMember(), !slots.contains(slot) else { continue }
+      if trees.canCarry(slot, in: node.members) { slots.append(slot) }
+    }
+    guard node.home.members?.first == node.key, case let zones = node.namedZones,
+      let own = zones.firstIndex(where: { $0.zone == node.configuration.zone }),
+      let far = first(in: zones[(own + 1) % zones.count]), !slots.contains(far)
+    else { return slots }
+    return slots + [far]
   }
 }

@@ -1,4 +1,4 @@
-/// Every `count`-th live member on the circle.
+/// Every `count`-th live member on a ``Circle``.
 ///
 /// Each copy of a change is collected and forwarded only by the members of one lane. So no member
 /// can delay two copies.
@@ -12,7 +12,7 @@ package struct Lane: Sendable {
     self.count = count
   }
 
-  package func contains(_ slot: Int, in members: MemberTable) -> Bool {
-    count == 1 || members.liveRank(atOrAbove: members.key(inSlot: slot)) % count == index
+  package func contains(_ slot: Int, of circle: Circle = .all, in members: MemberTable) -> Bool {
+    count == 1 || circle.rank(atOrAbove: members.key(inSlot: slot), in: members) % count == index
   }
 }

@@ -193,7 +193,7 @@ extension StatusPush {
     let isRateLimited = PushHeader.isRateLimited(bytes, start)
     // There may be no second tree to make up for a member that this very push reports as failed.
     let failed = isRateLimited || node.prefersContacts ? Self.failedMembers(bytes, start, node) : []
-    var branches = trees.branches(of: header.arc, hops: header.hops, avoiding: failed, &node)
+    var branches = trees.branches(after: header, avoiding: failed, &node)
     branches.removeAll { _ in node.injectedFaults.fires(at: .prunedPush) }
     guard !branches.isEmpty else { return }
     let sections = copy(bytes, start.offset..<start.end)

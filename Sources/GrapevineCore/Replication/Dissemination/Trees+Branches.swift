@@ -7,6 +7,10 @@ extension Trees {
   package struct Branch: Hashable, Sendable {
     package var slot: Int
     package var arc: Arc
+    /// Whether the receiver forwards only within its zone.
+    package var isLocal: Bool = false
+
+    func header(hops: UInt8) -> PushHeader { PushHeader(hops: hops, arc: arc, isLocal: isLocal) }
   }
 
   /// Splits `arc` into branches, none of which contains `own`.
@@ -22,6 +26,7 @@ extension Trees {
   /// - Complexity: O(fanout × log(members)); O(members on the arc) if any may be excluded.
   package static func branches(
     of arc: Arc,
+    among circle: Circle = .all,
     own: MemberKey,
     fanout: Int,
     avoiding avoided: [Int] = [],
@@ -33,14 +38,15 @@ extension Trees {
     random: inout Xoshiro256
   ) -> [Branch] {
     var splitter = ArcSplitter(table: table, avoided: avoided, lossAt: lossAt, contacts: contacts)
-    splitter.lane = lane
+    (splitter.lane, splitter.circle) = (lane, circle)
     guard lossAt != nil || !detached.isEmpty else {
-      let slots = LiveSlots(on: arc, in: table)
+      let slots = LiveSlots(on: arc, of: circle, in: table)
       splitter.split(slots, around: slots.index(of: own), own, arc, fanout, &random)
       return splitter.branches
     }
     let slots = table.liveSlots(on: arc).filter { slot in
       let key = table.key(inSlot: slot)
+      guard circle.contains(key) else { return false }
       return key == own || !(detached.contains(key) || lossAt != nil && table.isSuspected(slot))
     }
     let position = slots.firstIndex { table.key(inSlot: $0) == own }
@@ -64,6 +70,7 @@ extension Trees {
     let lossAt: Instant?
     let contacts: [Int]?
     var lane: Lane?
+    var circle: Circle = .all
     var branches: [Branch] = []
 
     /// Splits the members on both sides of `own` into parts.
@@ -104,7 +111,7 @@ extension Trees {
         let end = slots.startIndex + slots.count * part / count
         let upper = part == count ? arc.upper : table.key(inSlot: slots[end]).previous
         let chosen = chooseReceiver(slots[start..<end], &random)
-        branches.append(Branch(slot: chosen, arc: Arc(lower: lower, upper: upper)))
+        add(chosen, Arc(lower: lower, upper: upper))
         start = end
         lower = upper.next
       }
@@ -133,9 +140,20 @@ extension Trees {
       var lower = arc.lower
       for (head, end) in zip(bounds, bounds.dropFirst()) {
         let upper = end == slots.endIndex ? arc.upper : table.key(inSlot: slots[end]).previous
-        branches.append(Branch(slot: slots[head], arc: Arc(lower: lower, upper: upper)))
+        add(slots[head], Arc(lower: lower, upper: upper))
         lower = upper.next
       }
+    }
+
+    private mutating func add(_ slot: Int, _ arc: Arc) {
+      var branch = Branch(slot: slot, arc: arc, isLocal: circle.zone != nil)
+      if circle.isZoneless {
+        // Such a member forwards to its whole arc, so the arc has as few others as possible.
+        let part = LiveSlots(on: arc, of: circle, in: table)
+        branch.arc.lower = table.key(inSlot: part[0])
+        branch.arc.upper = table.key(inSlot: part[part.count - 1])
+      }
+      branches.append(branch)
     }
 
     private func canForward(_ slot: Int) -> Bool {
@@ -154,7 +172,7 @@ extension Trees {
       }
       if let lane, slots.count > 1 {
         let candidates = [slots[start...], slots[..<start]].joined()
-        return candidates.first { canForward($0) && lane.contains($0, in: table) }
+        return candidates.first { canForward($0) && lane.contains($0, of: circle, in: table) }
           ?? candidates.first(where: canForward) ?? chosen
       }
       var attempts = 0

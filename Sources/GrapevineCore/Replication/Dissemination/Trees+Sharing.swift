@@ -14,14 +14,20 @@ extension Trees {
     link == .free ? NetworkHealth.treeCount(isLossy: false, node) : 1
   }
 
-  func ownLane(_ node: borrowing LocalNode) -> Lane {
-    Lane(ofRank: node.members.liveRank(atOrAbove: node.key), count: laneCount(node))
+  func ownLane(in circle: Circle, _ node: borrowing LocalNode) -> Lane {
+    Lane(ofRank: circle.rank(atOrAbove: node.key, in: node.members), count: laneCount(node))
   }
 
-  /// Starts a shared push.
-  func share(_ changes: [UInt8], turn: UInt32, in lane: Lane, _ node: inout LocalNode) {
+  /// Starts a shared push to all members, or to this node's zone if it `isLocal`.
+  func share(
+    _ changes: [UInt8],
+    turn: UInt32,
+    in lane: Lane,
+    isLocal: Bool = false,
+    _ node: inout LocalNode
+  ) {
     node.metrics.pushesOut += 1
-    let header = PushHeader(hops: 0, arc: Arc(excluding: node.key))
+    let header = PushHeader(hops: 0, arc: Arc(excluding: node.key), isLocal: isLocal)
     let branches = sharedBranches(after: header, size: changes.count, in: lane, &node)
     Self.send(changes, turn: turn, along: branches, hops: 1, &node)
   }
@@ -37,7 +43,8 @@ extension Trees {
     guard Self.forwards(header, node) else { return }
     // Most receivers are alone on their arcs.
     let ownCount = header.arc.contains(node.key) && node.phase == .active ? 1 : 0
-    guard LiveSlots(on: header.arc, in: node.members).count > ownCount else { return }
+    let count = LiveSlots(on: header.arc, of: node.circle(of: header), in: node.members).count
+    guard count > ownCount else { return }
     var branches = sharedBranches(after: header, size: changes.count, in: nil, &node)
     branches.removeAll { _ in node.injectedFaults.fires(at: .prunedPush) }
     guard !branches.isEmpty else { return }
@@ -51,35 +58,38 @@ extension Trees {
     in lane: Lane?,
     _ node: inout LocalNode
   ) -> [Branch] {
-    Self.branches(
-      of: header.arc,
-      own: node.key,
-      fanout: fanout(afterHops: header.hops, size: size, node),
+    node.branches(
+      after: header,
       lossAt: network.massFailureStart,
       leavingOut: detached,
-      through: node.contacts(afterHops: header.hops),
-      lane: lane ?? ownLane(node),
-      in: node.members,
-      random: &node.random
-    )
+      lane: lane ?? ownLane(in: node.circle(of: header), node)
+    ) { fanout(among: $0, afterHops: header.hops, size: size, $1) }
   }
 
   /// Returns whether a shared push of `size` bytes goes straight to every member.
   func isFlat(size: Int, _ node: borrowing LocalNode) -> Bool {
-    !node.prefersContacts && fanout(afterHops: 0, size: size, node) >= node.livePeerCount
+    !node.prefersContacts && !node.usesZones
+      && fanout(among: node.members.liveCount, size: size, node) >= node.livePeerCount
   }
 
   /// Returns the bytes that this node sends if it starts a shared push of `size` bytes.
   func cost(ofSharing size: Int, _ node: borrowing LocalNode) -> Int {
-    min(fanout(afterHops: 0, size: size, node), node.livePeerCount) * (size + Self.overhead)
+    let count = node.home.count(in: node.members)
+    let copyCount = min(fanout(among: count, size: size, node), count - 1) + node.namedZones.count
+    return copyCount * (size + Self.overhead)
   }
 
-  private func fanout(afterHops hops: UInt8, size: Int, _ node: borrowing LocalNode) -> Int {
+  private func fanout(
+    among count: Int,
+    afterHops hops: UInt8 = 0,
+    size: Int,
+    _ node: borrowing LocalNode
+  ) -> Int {
     if link != .free, 2 * Int(hops) < node.configuration.pushHopLimit {
       return Self.narrowFanout
     }
     guard !node.prefersContacts else { return node.configuration.pushFanout }
-    return Self.fanout(among: node.members.liveCount, size: size, node.configuration)
+    return Self.fanout(among: count, size: size, node.configuration)
   }
 
   /// Returns the fanout for `size` bytes of changes on a free link.

@@ -10,15 +10,34 @@ package struct Trees {
     !members.isSuspected(slot) && !detached.contains(members.key(inSlot: slot))
   }
 
+  /// Returns a lane's first member from a rank on that can carry shared pushes.
+  func carrier(
+    from rank: Int,
+    in lane: Lane,
+    of circle: Circle,
+    isSelfEligible: Bool = true,
+    _ node: borrowing LocalNode
+  ) -> Int? {
+    let count = circle.count(in: node.members)
+    for step in 0..<count {
+      let slot = circle.slot(atRank: (rank + step) % count, in: node.members)
+      guard isSelfEligible || slot != node.slot, lane.contains(slot, of: circle, in: node.members)
+      else { continue }
+      if canCarry(slot, in: node.members) { return slot }
+    }
+    return nil
+  }
+
   /// Returns whether some member isn't detached.
   func hasCollector(_ node: borrowing LocalNode) -> Bool { detached.count < node.members.liveCount }
 
   /// Starts a push to all members along `count` trees, which begin at different members.
   func start(_ sections: [UInt8], count: Int, _ node: inout LocalNode) {
     node.metrics.pushesOut += 1
+    let header = PushHeader(hops: 0, arc: Arc(excluding: node.key))
     var used: [Int] = []
     for _ in 0..<count {
-      for branch in branches(of: Arc(excluding: node.key), hops: 0, avoiding: used, &node) {
+      for branch in branches(after: header, avoiding: used, &node) {
         Self.send(sections, to: branch, hops: 1, &node)
         used.append(branch.slot)
       }
@@ -58,23 +77,14 @@ package struct Trees {
   ) {
     node.metrics.pushPacketsOut += 1
     node.send(.push, to: node.members.endpoint(inSlot: branch.slot)) { bytes in
-      PushHeader(hops: hops, arc: branch.arc).write(to: &bytes)
+      branch.header(hops: hops).write(to: &bytes)
       bytes += sections
     }
   }
 
-  func branches(of arc: Arc, hops: UInt8, avoiding avoided: [Int] = [], _ node: inout LocalNode)
+  func branches(after header: PushHeader, avoiding avoided: [Int] = [], _ node: inout LocalNode)
     -> [Branch]
   {
-    Self.branches(
-      of: arc,
-      own: node.key,
-      fanout: node.configuration.pushFanout,
-      avoiding: avoided,
-      lossAt: network.massFailureStart,
-      through: node.contacts(afterHops: hops),
-      in: node.members,
-      random: &node.random
-    )
+    node.branches(after: header, avoiding: avoided, lossAt: network.massFailureStart)
   }
 }

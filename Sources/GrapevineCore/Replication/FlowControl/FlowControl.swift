@@ -29,11 +29,13 @@ struct FlowControl: Sendable {
     from source: MemberKey,
     _ cause: Gaps.Cause,
     lead: Int = 0,
-    now: Instant
+    _ node: borrowing LocalNode
   ) {
     // A push may still be on its way, and for much longer in the queues of a narrow tree.
-    let roundTrip = link.evidence.roundTrip ?? .zero
-    let lag = max(roundTrip.quarter, lead * roundTrip.half)
+    let (now, roundTrip) = (node.clock, link.evidence.roundTrip(to: hint.key, node) ?? .zero)
+    // The collectors of another zone may push a change before those of this zone do.
+    let skew = lead == 0 && node.isFar(source) ? Collector.delay : .zero
+    let lag = max(roundTrip.quarter, lead * roundTrip.half) + skew
     let wait = links(to: hint.key, at: now).areFree ? lag : 4 * roundTrip
     let due = cause == .push && !isDetached ? now.advanced(by: wait + Collector.delay.quarter) : now
     pulls.addGap(hint, from: source, cause, at: due)

@@ -119,7 +119,7 @@ package struct Gaps: Sendable {
     }
     guard let first = due.first(where: { isFree($0.source) }) else {
       let keys = due.filter(\.isAnywhere).prefix(limit).map(\.key)
-      guard !keys.isEmpty, let slot = node.randomLiveMember() else { return nil }
+      guard !keys.isEmpty, let slot = node.randomNearMember() else { return nil }
       let peer = node.members.key(inSlot: slot)
       return isFree(peer) ? Pulls.Plan(peer: peer, members: keys, isPaced: true) : nil
     }
@@ -135,8 +135,9 @@ package struct Gaps: Sendable {
 
   /// Schedules the next pull of the gaps that a pull has left open.
   ///
-  /// After a pull in vain, the next goes to a random member that isn't detached. Only the owner may
-  /// have the change, so a few members ask it in any case.
+  /// After a pull in vain, the next goes to a random member that isn't detached. That member is in
+  /// this node's zone, except for the last attempt. Only the owner may have the change, so a few
+  /// members ask it in any case.
   mutating func retry(
     _ plan: Pulls.Plan,
     at due: Instant,
@@ -152,11 +153,12 @@ package struct Gaps: Sendable {
         continue
       }
       gap.prefix = nil
+      let isLast = gap.failureCount == Self.attemptLimit - 1
       if node.members.isLive(gap.key), gap.failureCount == 2,
         node.random.index(node.members.liveCount) < Self.ownerPullCount
       {
         gap.source = gap.key
-      } else if let slot = node.randomLiveMember(),
+      } else if let slot = isLast ? node.randomLiveMember() : node.randomNearMember(),
         !detached.contains(node.members.key(inSlot: slot))
       {
         gap.source = node.members.key(inSlot: slot)

@@ -38,6 +38,11 @@ package struct LinkEvidence: Sendable {
   /// The round trip to the most distant neighbor, without queues.
   var pathTime: TimeAmount { paths.reduce(.zero) { max($0, $1.roundTrip.base ?? .zero) } }
 
+  /// Returns ``roundTrip``, or that of the fastest neighbor for a member of this node's zone.
+  func roundTrip(to member: MemberKey, _ node: borrowing LocalNode) -> TimeAmount? {
+    node.isNear(member) ? paths.lazy.compactMap(\.roundTrip.peak).min() : roundTrip
+  }
+
   package func isLoaded(at now: Instant) -> Bool { now < loadedUntil }
 
   /// Counts a lost packet as an overflow; without a standing queue, losses are probably random.

@@ -84,7 +84,10 @@ package struct LinkMonitor: Sendable {
   mutating func neighbors(_ node: borrowing LocalNode) -> [MemberKey] {
     guard changeCount != node.members.membershipChanges else { return evidence.neighbors }
     changeCount = node.members.membershipChanges
-    let slots = node.prefersContacts ? Self.connectedMembers(node) : Self.spacedMembers(node)
+    var slots = node.prefersContacts ? Self.connectedMembers(node) : Self.spacedMembers(node)
+    if node.usesZones, let near = node.nearPeers.first {
+      slots = [near] + slots.filter { $0 != near }
+    }
     evidence.neighbors = slots.prefix(Self.neighborLimit).map(node.members.key(inSlot:))
     return evidence.neighbors
   }
@@ -93,7 +96,7 @@ package struct LinkMonitor: Sendable {
   ///
   /// Further members follow, because a detached node has only one pull open at each neighbor.
   private static func connectedMembers(_ node: borrowing LocalNode) -> [Int] {
-    let circle = LiveSlots(on: Arc(excluding: node.key), in: node.members)
+    let circle = node.nearPeers
     let before = Connections.distances(among: circle.count).map { circle[circle.count - $0] }
     var seen: Set<Int> = []
     return (node.contacts + before + spacedMembers(node)).filter { seen.insert($0).inserted }

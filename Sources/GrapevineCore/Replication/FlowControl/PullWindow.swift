@@ -34,9 +34,10 @@ package struct PullWindow: Sendable {
     return min(max(minimum, fineSize / answerSize), LinkMonitor.neighborLimit)
   }
 
-  func timeout(_ link: LinkEvidence, _ node: borrowing LocalNode) -> TimeAmount {
+  func timeout(for peer: MemberKey, _ link: LinkEvidence, _ node: borrowing LocalNode) -> TimeAmount
+  {
     // A detached node sends no pings, and the answers to its pulls take longer than theirs.
-    let peak = isCautious ? roundTrip.peak : link.roundTrip
+    let peak = isCautious ? roundTrip.peak : link.roundTrip(to: peer, node)
     let expected =
       (peak ?? max(node.roundTrip, link.pathTime, .milliseconds(100))) + .milliseconds(10)
     guard isCautious || link.isLoaded(at: node.clock) else {

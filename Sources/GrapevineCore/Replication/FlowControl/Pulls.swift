@@ -125,7 +125,7 @@ struct Pulls: Sendable {
         offset: plan.offset
       )
       AntiEntropy.pull(plan.members, on: terms, from: node.members.endpoint(inSlot: slot), &node)
-      let (now, time) = (node.clock, window.timeout(link, node))
+      let (now, time) = (node.clock, window.timeout(for: plan.peer, link, node))
       let end = now.advanced(by: time)
       open.append(Pull(plan: plan, sequence: sequence, sentAt: now, timeout: time, deadline: end))
     }

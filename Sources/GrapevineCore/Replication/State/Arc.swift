@@ -28,24 +28,27 @@ extension MemberKey {
 /// A lazy collection of the slots of the live members on an arc, in circle order.
 struct LiveSlots: RandomAccessCollection {
   private let table: MemberTable
+  private let circle: Circle
   /// The number of live members with keys below the start of the arc.
   private let startRank: Int
   let endIndex: Int
   var startIndex: Int { 0 }
 
-  init(on arc: Arc, in table: MemberTable) {
+  init(on arc: Arc, of circle: Circle = .all, in table: MemberTable) {
     self.table = table
-    startRank = table.liveRank(atOrAbove: arc.lower)
+    self.circle = circle
+    startRank = circle.rank(atOrAbove: arc.lower, in: table)
+    let total = circle.count(in: table)
     // `next` would wrap around at the highest key, so use the total count there.
-    let end = arc.upper == .highest ? table.liveCount : table.liveRank(atOrAbove: arc.upper.next)
-    let wrapOffset = arc.lower > arc.upper ? table.liveCount : 0
+    let end = arc.upper == .highest ? total : circle.rank(atOrAbove: arc.upper.next, in: table)
+    let wrapOffset = arc.lower > arc.upper ? total : 0
     endIndex = end + wrapOffset - startRank
   }
 
   /// - Complexity: O(log(members)).
   subscript(index: Int) -> Int {
-    let rank = startRank + index
-    return table.slot(atLiveRank: rank < table.liveCount ? rank : rank - table.liveCount)
+    let (rank, total) = (startRank + index, circle.count(in: table))
+    return circle.slot(atRank: rank < total ? rank : rank - total, in: table)
   }
 
   /// Returns the index of a member, or nil if it is not a live member on the arc.
@@ -53,8 +56,8 @@ struct LiveSlots: RandomAccessCollection {
   /// - Complexity: O(log(members)).
   func index(of key: MemberKey) -> Int? {
     guard !isEmpty else { return nil }
-    let rank = table.liveRank(atOrAbove: key)
-    let index = rank < startRank ? rank + table.liveCount - startRank : rank - startRank
+    let rank = circle.rank(atOrAbove: key, in: table)
+    let index = rank < startRank ? rank + circle.count(in: table) - startRank : rank - startRank
     guard index < endIndex, table.key(inSlot: self[index]) == key else { return nil }
     return index
   }

@@ -83,6 +83,8 @@ public enum ReservedKeys {
   package static let participant = "grapevine:participant"
   /// The key that a member sets if it has encryption keys; the value is ``MemberSealing/text``.
   package static let sealing = "grapevine:sealing"
+  /// The key of a member's zone; it counts only as the entry with version 1.
+  package static let zone: String = "grapevine:zone"
   /// The key prefix for a member's announcement in a lock ring; 16 hexadecimal digits follow.
   package static let lockScope = "grapevine:locks:"
   /// The key prefix for the changes since a lock announcement; the ring's 16 digits follow.

@@ -60,6 +60,10 @@ public struct Member: Sendable, Hashable, Codable {
   public let generation: UInt64
   /// The member's address for packets and streams.
   public let address: Endpoint
+  /// The member's zone; nil if it has none.
+  ///
+  /// The zone arrives before the member's first key, and never changes.
+  public let zone: String?
   /// The latest version of the member's state that this node has.
   public let version: Version
   /// Whether the member left deliberately.
@@ -96,6 +100,7 @@ public struct Member: Sendable, Hashable, Codable {
     self.init(
       id: id,
       address: address,
+      zone: nil,
       version: version,
       hasLeft: hasLeft,
       isLeaving: isLeaving,
@@ -111,6 +116,7 @@ public struct Member: Sendable, Hashable, Codable {
   init(
     id: MemberID,
     address: Endpoint,
+    zone: String?,
     version: Version,
     hasLeft: Bool,
     isLeaving: Bool,
@@ -124,6 +130,7 @@ public struct Member: Sendable, Hashable, Codable {
     name = id.name
     generation = id.generation
     self.address = address
+    self.zone = zone
     self.version = version
     self.hasLeft = hasLeft
     self.isLeaving = isLeaving
@@ -141,7 +148,7 @@ public struct Member: Sendable, Hashable, Codable {
       && first.hasLeft == second.hasLeft && first.isLeaving == second.isLeaving
       && first.isDown == second.isDown && first.weight == second.weight
       && first.sealing == second.sealing && first.expiry == second.expiry
-      && first.isSelf == second.isSelf
+      && first.isSelf == second.isSelf && first.zone == second.zone
       && first.content == second.content
   }
 
@@ -175,6 +182,7 @@ public struct Member: Sendable, Hashable, Codable {
     case name
     case generation
     case address
+    case zone
     case version
     case hasLeft = "left"
     case isLeaving = "leaving"
@@ -188,12 +196,13 @@ public struct Member: Sendable, Hashable, Codable {
 }
 
 extension Member: CustomStringConvertible {
-  /// The member on one line: identity, address, status, version and number of keys.
+  /// The member on one line: identity, address, zone, status, version and number of keys.
   public var description: String {
     let state = hasLeft ? "left" : isDown ? "down" : isLeaving ? "leaving" : "live"
     let mark = isSelf ? ", self" : ""
     let count = content.liveCount
     let size = count == 1 ? "1 entry" : "\(count) entries"
-    return "\(id) at \(address) (\(state)\(mark), version \(version), \(size))"
+    let place = "\(address)" + (zone.map { " in \($0)" } ?? "")
+    return "\(id) at \(place) (\(state)\(mark), version \(version), \(size))"
   }
 }

@@ -10,7 +10,7 @@ package struct MemberTable: Sendable {
   package private(set) var fingerprint: UInt64 = 0
   /// The memory that all members' states use, in bytes.
   package private(set) var footprint = 0
-  /// A counter that increases whenever a member is added or removed, or changes address or state.
+  /// A counter that increases whenever a member comes or goes, or changes address, state or zone.
   package private(set) var membershipChanges: UInt64 = 0
 
   /// Whether this node has reported reaching `memberLimit`; reset whenever a member expires.
@@ -20,9 +20,12 @@ package struct MemberTable: Sendable {
   private(set) var order = MemberOrder()
   private var names: NameTable
   private var lists = MemberLists()
+  /// The members by zone; nil in a node without a zone, which has no use for it.
+  private(set) var zones: ZoneIndex?
 
   /// Creates an empty table; `hash` must be keyed with a secret of this node.
-  package init(hash: SipHash) {
+  package init(hash: SipHash, indexesZones: Bool = false) {
+    zones = indexesZones ? ZoneIndex() : nil
     names = NameTable(hash: hash)
     store = MemberStore(emptyState: VersionedState(hash: hash))
   }
@@ -64,6 +67,8 @@ extension MemberTable {
 
   @inline(__always)
   func state(_ slot: Int) -> VersionedState { store.read(slot, otherwise: emptyState) { $0.state } }
+
+  func zone(of key: MemberKey) -> String? { slot(of: key).flatMap { state($0).zone } }
 
   @inline(__always)
   func isWhole(_ slot: Int) -> Bool { store.read(slot, otherwise: true) { $0.state.isWhole } }
@@ -194,6 +199,7 @@ extension MemberTable {
     order.insert(MemberOrder.Item(key: record.key, slot: count), isLive: record.isLive, in: store)
     names.append(in: store)
     lists.insert(record.key, at: record.endpoint, isLive: record.isLive)
+    if record.isLive { zones?.insert(record.key, into: record.state.zone) }
     fingerprint &+= store.contribution(count - 1, key: record.key)
     footprint += record.state.footprint
     membershipChanges += 1
@@ -208,6 +214,7 @@ extension MemberTable {
     order.remove(location, contribution: record.contribution)
     lists.remove(key, at: record.endpoint, isLive: record.isLive)
     lists.removeHeard(key)
+    if record.isLive { zones?.remove(key, from: record.state.zone) }
     store.remove(slot)
     names.releaseSpareCapacity(in: store)
     if slot < count, let moved = order.find(store.key(slot)) { order.setSlot(moved, slot) }
@@ -226,11 +233,18 @@ extension MemberTable {
     let before = store.contribution(slot, key: key)
     let result = store.update(slot) { record in
       let (endpoint, oldState) = (record.endpoint, record.status.state)
+      let wasEmpty = record.state.version == 0
       footprint -= record.state.footprint
       let result = body(&record)
       footprint += record.state.footprint
-      guard record.status.state != oldState || record.endpoint != endpoint else { return result }
+      if wasEmpty, record.state.version > 0 { record.state.readZone() }
+      let hasNewZone = wasEmpty && record.state.zone != nil
+      guard record.status.state != oldState || record.endpoint != endpoint || hasNewZone else {
+        return result
+      }
       membershipChanges += 1
+      if oldState == .alive { zones?.remove(key, from: wasEmpty ? nil : record.state.zone) }
+      if record.isLive { zones?.insert(key, into: record.state.zone) }
       lists.remove(key, at: endpoint, isLive: oldState == .alive)
       lists.insert(key, at: record.endpoint, isLive: record.isLive)
       if let location = order.find(key) { order.setLive(location, record.isLive) }
@@ -287,6 +301,7 @@ extension MemberTable: SelfVerifying {
     try order.verifyInvariants(in: store)
     var bytes = 0
     var recount = MemberLists()
+    var zoneRecount = zones.map { _ in ZoneIndex() }
     recount.watch(lists.watchedEndpoints)
     for slot in 0..<count {
       let record = store[slot]
@@ -298,9 +313,10 @@ extension MemberTable: SelfVerifying {
       )
       bytes += record.state.footprint
       recount.insert(record.key, at: record.endpoint, isLive: record.isLive)
+      if record.isLive { zoneRecount?.insert(record.key, into: record.state.zone) }
       try record.state.verifyInvariants()
     }
-    try require(recount.matches(lists), "a list of members is stale")
+    try require(recount.matches(lists) && zoneRecount == zones, "a list of members is stale")
     try require(
       fingerprint(of: 0..<count) == fingerprint && bytes == footprint
         && count - lists.departed.count == liveCount,

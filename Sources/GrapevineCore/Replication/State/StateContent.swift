@@ -8,6 +8,7 @@ import GrapevineHashing
 struct StateContent: Sendable {
   var compacted: Version = 0
   var horizon: Version = 0
+  var zone: String?
   private(set) var tombstoneCount = 0
   /// An exclusive lower bound on the versions of all tombstones.
   private var tombstoneFloor: Version = 0

@@ -29,6 +29,8 @@ package struct VersionedState: Sendable {
   package var tombstoneCount: Int { content.tombstoneCount }
   /// The version of the median tombstone, or nil if there are no tombstones.
   package var medianTombstone: Version? { content.medianTombstone }
+  /// The member's zone, as ``readZone()`` has found it.
+  var zone: String? { content.zone }
   var log: EntryLog { content.log }
 
   /// The memory in use, in bytes.
@@ -139,6 +141,16 @@ extension VersionedState {
   ) -> StoredEntry? {
     raiseVersion(to: newVersion)
     return content.remove(key, range)
+  }
+
+  /// Reads the zone from the first entry, once the state is no longer empty.
+  ///
+  /// So a replica has the zone before any key, and no later entry can change it.
+  mutating func readZone() {
+    guard let entry = entry(at: 1), entry.isReserved, entry.key == ReservedKeys.zone,
+      ZoneName.isValid(entry.bytes[entry.header.value])
+    else { return }
+    content.zone = entry.entry.text
   }
 
   /// Records the horizon of a section whose entries were just applied.

@@ -54,8 +54,9 @@ struct ProbeRoundTripTests {
     for seed in Self.seeds {
       var random = Xoshiro256(seed: seed)
       let head = PushHeader(
-        hops: UInt8(random.number(in: 1...255)),
-        arc: Arc(lower: Self.key(&random), upper: Self.key(&random))
+        hops: UInt8(random.number(in: 1...127)),
+        arc: Arc(lower: Self.key(&random), upper: Self.key(&random)),
+        isLocal: random.chance(1, outOf: 2)
       )
       var bytes: [UInt8] = []
       head.write(to: &bytes)

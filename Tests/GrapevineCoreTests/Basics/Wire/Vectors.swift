@@ -13,7 +13,8 @@ enum Vectors {
       ("digest-wanted", digestOfWanted), ("digest-pull", pull), ("delta", delta),
       ("delta-accused", accused), ("push", push), ("section-exit", exit(isChecked: false)),
       ("section-exit-checked", exit(isChecked: true)),
-      ("push-submission", submission), ("section-detached", notice), ("section-piece", piece),
+      ("push-local", submission(isLocal: true)), ("push-submission", submission(isLocal: false)),
+      ("section-detached", notice), ("section-piece", piece),
       ("delta-answer", answer), ("section-receipt", receipt), ("section-preview", preview),
       ("section-hints", hints), ("ping", ping), ("ping-accused", pingOfAccused),
       ("ping-request", pingRequest), ("ack", ack), ("ack-refuted", ackOfRefuted),
@@ -27,9 +28,11 @@ enum Vectors {
     ]
   }
 
-  private static var submission: [UInt8] {
+  private static func submission(isLocal: Bool) -> [UInt8] {
     packet(.push) { bytes in
-      PushHeader(hops: 1, arc: Arc(submittingTo: MemberKey(bob))).write(to: &bytes)
+      PushHeader(hops: 1, arc: Arc(submittingTo: MemberKey(bob)), isLocal: isLocal).write(
+        to: &bytes
+      )
       Signal.turn(6).writeSection(of: MemberKey(alice), to: &bytes)
       let entry = Samples.entry("role", "db", at: 4)
       bytes += HandMadeSection(base: 3, end: 4, entries: [entry]).bytes(MemberKey(alice))

@@ -11,6 +11,12 @@ struct Electorate: Sendable {
   private var requests: [MemberKey: (request: LeaseRequest, time: Instant)] = [:]
   /// The first mistake of each kind, as of the last round.
   private(set) var mistakes: [MajorityStatus.Mistake] = []
+  private(set) var crowdedZone: MajorityStatus.CrowdedZone?
+  /// Since when the ring has had fewer voters than ``size``.
+  private var shortSince: Instant = .never
+
+  /// The number of intervals after which missing voters are no longer expected.
+  private static var vacancyIntervals: Int { 120 }
 
   init(of scope: LockScope, size: Int) {
     self.scope = scope
@@ -67,6 +73,20 @@ struct Electorate: Sendable {
       mistakes.append(.otherInterval(at: other.id))
     }
     mistakes += node.members.identities(of: others).prefix(1).map { .noMajority(at: $0) }
-    return Array(peers.prefix(LeaseReply.askerLimit))
+    let voters = Array(peers.prefix(LeaseReply.askerLimit))
+    reviewZones(of: voters + [node.key], node)
+    return voters
+  }
+
+  private mutating func reviewZones(of voters: [MemberKey], _ node: borrowing LocalNode) {
+    let zones = voters.compactMap(node.members.zone(of:)).sorted()
+    func zone(neededAmong count: Int) -> String? {
+      count < quorum ? nil : zip(zones, zones.dropFirst(max(1, count - quorum))).first(where: ==)?.0
+    }
+    // During a start or a rolling update, the missing voters may yet come to other zones.
+    shortSince = voters.count < size ? min(shortSince, node.clock) : .never
+    let isLasting =
+      node.clock.since(min(shortSince, node.clock)) >= Self.vacancyIntervals * node.interval
+    crowdedZone = zone(neededAmong: isLasting ? voters.count : size).map { .init(name: $0) }
   }
 }

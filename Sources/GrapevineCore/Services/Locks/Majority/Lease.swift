@@ -59,6 +59,7 @@ struct Lease: Sendable {
       voteCount: max(voteCount, round?.voters.count ?? 0),
       quorum: electorate.quorum,
       mistakes: electorate.mistakes,
+      crowdedZone: electorate.crowdedZone,
       isAtRisk: !hearsVoters || round.map { $0.isOpen && $0.unanswered.isEmpty } == true
     )
   }

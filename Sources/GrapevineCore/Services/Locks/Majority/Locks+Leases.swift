@@ -88,6 +88,9 @@ extension Locks {
     for mistake in status.mistakes where previous?.mistakes.contains(mistake) != true {
       node.emit(.detail(.majorityMistake(mistake, status)))
     }
+    if let zone = status.crowdedZone, zone != previous?.crowdedZone {
+      node.emit(.detail(.crowdedZone(zone, status)))
+    }
     if status.isAtRisk, previous?.isAtRisk == false, node.isLeaving(node.slot) {
       node.emit(.peerChanged(node.id))
     }

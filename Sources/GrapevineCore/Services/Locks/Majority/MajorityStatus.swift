@@ -16,6 +16,14 @@ package struct MajorityStatus: Sendable, Hashable {
     case noMajority(at: MemberID)
   }
 
+  /// A zone with so many voters that no majority is left without it.
+  package struct CrowdedZone: Sendable, Hashable {
+    package let name: String
+
+    package var reason: String { "losing the zone \(name) would leave no majority" }
+    package var fix: String { "run more than half of majorityOf in the other zones" }
+  }
+
   /// The ring's prefix.
   package let ring: String
   package let state: State
@@ -26,6 +34,7 @@ package struct MajorityStatus: Sendable, Hashable {
   /// The number of votes that a round needs.
   package let quorum: Int
   package let mistakes: [Mistake]
+  package let crowdedZone: CrowdedZone?
   /// Whether the latest round has failed, or can no longer succeed.
   let isAtRisk: Bool
 }

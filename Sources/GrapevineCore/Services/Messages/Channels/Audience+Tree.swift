@@ -6,8 +6,11 @@ extension Audience {
   /// members in `excluded` and `leaves`.
   func tree(withLeaves: Bool, avoiding used: [Int], _ node: inout LocalNode) -> [Trees.Branch] {
     let avoided = used + leaves.compactMap { node.members.slot(of: $0) }
-    return node.branches(of: Arc(excluding: node.key), avoiding: avoided)
-      .flatMap { split($0, leaves: withLeaves ? leaves : [], avoiding: avoided, &node) }
+    return node.branches(
+      after: PushHeader(hops: 0, arc: Arc(excluding: node.key)),
+      avoiding: avoided
+    )
+    .flatMap { split($0, leaves: withLeaves ? leaves : [], avoiding: avoided, &node) }
   }
 
   private func split(
@@ -16,31 +19,35 @@ extension Audience {
     avoiding avoided: [Int],
     _ node: inout LocalNode
   ) -> [Trees.Branch] {
-    let leaf = leaves.first(where: branch.arc.contains)
-    guard let key = leaf ?? excluded.first(where: branch.arc.contains) else { return [branch] }
+    let zones = branch.isLocal ? node.members.zones : nil
+    let circle = zones?[node.members.state(branch.slot).zone] ?? .all
+    func isCovered(_ key: MemberKey) -> Bool { branch.arc.contains(key) && circle.contains(key) }
+    let leaf = leaves.first(where: isCovered)
+    guard let key = leaf ?? excluded.first(where: isCovered) else { return [branch] }
     let (lower, upper) = (branch.arc.lower, branch.arc.upper)
     var arcs: [Arc] = []
     if key != lower { arcs.append(Arc(lower: lower, upper: key.previous)) }
     if key != upper { arcs.append(Arc(lower: key.next, upper: upper)) }
-    let subtrees = arcs.flatMap { node.branches(of: $0, fanout: 1, avoiding: avoided) }
+    let subtrees = arcs.flatMap { node.roots(of: $0, among: circle, avoiding: avoided) }
       .flatMap { split($0, leaves: leaves, avoiding: avoided, &node) }
-    return leaf == nil ? subtrees : subtrees + node.branches(of: Arc(lower: key, upper: key))
+    return leaf == nil ? subtrees : subtrees + node.roots(of: Arc(lower: key, upper: key))
   }
 }
 
 extension LocalNode {
-  mutating func branches(
+  /// Returns the one branch that covers an arc, or none if the arc is empty.
+  fileprivate mutating func roots(
     of arc: Arc,
-    afterHops hops: UInt8 = 0,
-    fanout: Int? = nil,
+    among circle: Circle = .all,
     avoiding avoided: [Int] = []
   ) -> [Trees.Branch] {
     Trees.branches(
       of: arc,
+      among: circle,
       own: key,
-      fanout: fanout ?? configuration.pushFanout,
+      fanout: 1,
       avoiding: avoided,
-      through: contacts(afterHops: hops),
+      through: contacts(afterHops: 0),
       in: members,
       random: &random
     )

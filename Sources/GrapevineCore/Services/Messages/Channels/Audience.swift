@@ -17,6 +17,7 @@ struct Audience {
   /// Selects the audience from the recipients, and leaves out any that lag.
   init(
     of recipients: inout [Recipient],
+    in zones: [Circle],
     sent: UInt64,
     window: UInt64,
     pollInterval: TimeAmount,
@@ -29,9 +30,16 @@ struct Audience {
     // If every recipient is stalled, the problem is local, so keep waiting for them. Skip only
     // recipients that never replied, since they may not support messages.
     if awaited.isEmpty { awaited = live.filter { recipients[$0].offset != nil } }
-    var positions = awaited.map { recipients[$0].position }
-    if positions.contains(where: { $0 + window / 2 < sent }) { positions.sort() }
-    let leadingOffset = positions.isEmpty ? 0 : positions[positions.count * 3 / 4]
+    func lead(of indices: [Int]) -> UInt64 {
+      var positions = indices.map { recipients[$0].position }
+      if positions.contains(where: { $0 + window / 2 < sent }) { positions.sort() }
+      return positions.isEmpty ? 0 : positions[positions.count * 3 / 4]
+    }
+    // A distant zone trails as a whole. Repairs would send each of its members a copy.
+    let leadingOffset = zones.reduce(lead(of: awaited)) { offset, zone in
+      let members = awaited.filter { zone.contains(recipients[$0].key) }
+      return members.count > 1 ? min(offset, lead(of: members)) : offset
+    }
     for index in live {
       let recipient = recipients[index]
       let isBehind = recipient.position + window / 2 < leadingOffset

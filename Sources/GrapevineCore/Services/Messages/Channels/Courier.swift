@@ -165,7 +165,7 @@ extension Courier {
     guard Int(head.hops) < max(2, node.configuration.pushHopLimit),
       start.end <= node.configuration.maximumPacketSize
     else { return }
-    let branches = node.branches(of: head.arc, afterHops: head.hops)
+    let branches = node.branches(after: head)
     guard !branches.isEmpty else { return }
     push(copy(bytes, start.offset..<start.end), along: branches, hops: head.hops + 1, &node)
   }
@@ -199,7 +199,7 @@ extension Courier {
     for branch in branches {
       metrics.packetsOut += 1
       node.send(.push, to: node.members.endpoint(inSlot: branch.slot)) { bytes in
-        PushHeader(hops: hops, arc: branch.arc).write(to: &bytes)
+        branch.header(hops: hops).write(to: &bytes)
         bytes += section
       }
     }

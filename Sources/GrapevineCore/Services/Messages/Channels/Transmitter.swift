@@ -62,6 +62,7 @@ struct Transmitter: Sendable {
     let window = UInt64(node.configuration.messages.window)
     return Audience(
       of: &recipients,
+      in: node.namedZones,
       sent: sent,
       window: window,
       pollInterval: pollInterval,
