@@ -31,6 +31,8 @@ public final class Node: Sendable {
   public var address: Endpoint { runtime.advertisedEndpoint }
   /// The node's name.
   public let name: String
+  /// The node's ``Configuration/zone``; nil if it has none.
+  public let zone: String?
 
   package let runtime: NodeRuntime
   let hub: NodeHub
@@ -59,6 +61,7 @@ public final class Node: Sendable {
     let (configuration, trimmedSettings) = try configuration.validated()
     loop = if let shared = configuration.loop { shared } else { try Loop() }
     name = configuration.name ?? Self.randomName()
+    zone = configuration.zone
     watcherQueueLimit = configuration.watcherQueueLimit
     watcherQueueByteLimit = configuration.watcherQueueByteLimit
     keyWindows = KeyWindows(limit: watcherQueueLimit, byteLimit: watcherQueueByteLimit)

@@ -174,7 +174,11 @@ extension CommandOptions {
       .repeatable,
       NodeOptions.bindOption.describingDefault { _ in "a free port" },
     ] + NodeOptions.sharedOptions)
-    .map { $0.applied(to: \Self.node).limited(to: Subcommand.joiningCommands) }
+    .map { option in
+      // In a list of members, a zone would pass for a filter.
+      let commands = Subcommand.joiningCommands.filter { $0 != .members || option.name != "--zone" }
+      return option.applied(to: \Self.node).limited(to: commands)
+    }
 }
 
 extension Subcommand {

@@ -8,7 +8,7 @@ struct OptionVariables: Sendable {
   /// Only `node` and `lead` read the others. A short command with the node's name would be refused.
   static let sharedOptions: Set<String> = [
     "--control", "--join", "--join-timeout", "--label", "--preset", "--interval", "--tcp-only",
-    "--no-fast-detection", "--key-file", "--timeout",
+    "--no-fast-detection", "--key-file", "--timeout", "--zone",
   ]
 
   /// The variables that describe one `node` or `lead`, so that its children must not inherit them.

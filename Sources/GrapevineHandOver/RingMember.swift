@@ -5,6 +5,7 @@ import GrapevineSharding
 package struct RingMember: Hashable, Sendable {
   package let id: MemberID
   let address: Endpoint
+  let zone: String?
   /// The member's weight, or nil for a viewer.
   let weight: Int?
   package let isLeaving: Bool
@@ -15,6 +16,7 @@ package struct RingMember: Hashable, Sendable {
   init(_ member: Member, header: RingAnnouncement.Header?) {
     id = member.id
     address = member.address
+    zone = member.zone
     weight = member.weight
     isLeaving = member.isLeaving
     isSelf = member.isSelf
@@ -25,7 +27,7 @@ package struct RingMember: Hashable, Sendable {
   var longestLoad: TimeAmount { .seconds(header?.loadSeconds ?? 0) }
 
   /// Returns the member as a peer, with its own role and weight.
-  package func peer<Peer: RingPeer>() -> Peer { weighted(hasRoles: true).peer() }
+  package func peer<Peer: RingPeer>() -> Peer { weighted(hasRoles: true).peer(zone: zone) }
 
   /// Returns the member with its effective role and weight.
   ///

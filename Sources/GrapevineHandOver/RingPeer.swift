@@ -5,10 +5,10 @@ package import GrapevineSharding
 package protocol RingPeer: ShardPeer {
   var id: MemberID { get }
 
-  init(id: MemberID, address: Endpoint, state: PeerState, weight: Int, isSelf: Bool)
+  init(id: MemberID, address: Endpoint, state: PeerState, weight: Int, isSelf: Bool, zone: String?)
 }
 
-/// A ring member with its effective role and weight.
+/// A ring member with its effective role and weight; its zone doesn't affect a ring.
 package struct WeightedMember: RingPeer, Equatable {
   package let id: MemberID
   let address: Endpoint
@@ -16,7 +16,14 @@ package struct WeightedMember: RingPeer, Equatable {
   package let weight: Int
   let isSelf: Bool
 
-  package init(id: MemberID, address: Endpoint, state: PeerState, weight: Int, isSelf: Bool) {
+  package init(
+    id: MemberID,
+    address: Endpoint,
+    state: PeerState,
+    weight: Int,
+    isSelf: Bool,
+    zone _: String? = nil
+  ) {
     self.id = id
     self.address = address
     self.state = state
@@ -26,8 +33,8 @@ package struct WeightedMember: RingPeer, Equatable {
 
   package var name: String { id.name }
 
-  func peer<Peer: RingPeer>() -> Peer {
-    Peer(id: id, address: address, state: state, weight: weight, isSelf: isSelf)
+  func peer<Peer: RingPeer>(zone: String?) -> Peer {
+    Peer(id: id, address: address, state: state, weight: weight, isSelf: isSelf, zone: zone)
   }
 }
 
@@ -46,7 +53,8 @@ struct SharderAdapter<Peer: RingPeer>: RingSharder {
   var fingerprint: UInt64 { sharder.fingerprint }
 
   mutating func replaceMembers(with members: [WeightedMember]) {
-    sharder.replacePeers(with: members.map { $0.peer() as Peer })
+    // Members of older releases see no zones, and must find the same owners and fingerprint.
+    sharder.replacePeers(with: members.map { $0.peer(zone: nil) as Peer })
   }
 
   func owner(of key: ShardKey) -> MemberID? { try? sharder.owner(of: key, for: .readWrite).id }

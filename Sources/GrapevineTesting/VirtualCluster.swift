@@ -126,6 +126,26 @@ extension VirtualCluster {
     return VirtualNode(name: name, index: index, cluster: self)
   }
 
+  /// Starts a node in a zone, and is otherwise like ``start(_:configuration:joining:)``.
+  ///
+  /// - Throws: As that method, and with the code `invalidValue` if the zone's name is invalid.
+  @discardableResult
+  public func start(
+    _ name: String,
+    zone: String,
+    configuration: GossipConfiguration? = nil,
+    joining seed: String? = nil
+  ) throws(VirtualClusterError) -> VirtualNode {
+    var configuration = configuration ?? self.configuration
+    do {
+      try configuration.check(zone: zone)
+    } catch {
+      throw VirtualClusterError(.invalidValue, "\(error)")
+    }
+    configuration.zone = zone.trimmed
+    return try start(name, configuration: configuration, joining: seed)
+  }
+
   func indices(of names: [String]) throws(VirtualClusterError) -> [Int] {
     var found: [Int] = []
     for name in names { found.append(try self[name].index) }

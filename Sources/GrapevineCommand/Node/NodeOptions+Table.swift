@@ -60,6 +60,10 @@ extension NodeOptions {
     .accepts("1 to 255 bytes of UTF-8", default: "HOST-PORT, or HOST-PID with port 0") {
       $0.explicitName = try $1.text()
     },
+    Row("--zone ZONE", "The node's availability zone, such as eu-west-1a. It keeps traffic near.")
+      .accepts(ZoneName.rule) {
+        $0.zone = try Optional($1.text()).validated { ZoneName.isValid($0.trimmed.utf8) }
+      },
     Row("--label LABEL", "The cluster's label. Nodes join only nodes with the same label.")
       .accepts("1 to 255 bytes of UTF-8") { $0.label = try $1.text() },
     Row(

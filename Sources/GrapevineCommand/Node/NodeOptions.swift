@@ -10,6 +10,7 @@ struct NodeOptions: OptionTarget, Sendable, Equatable {
   var joinTimeout: Duration = .seconds(10)
   var advertise: String?
   var explicitName: String?
+  var zone: String?
   var label: String?
   var preset = Preset.lan
   var interval: Duration = .milliseconds(500)
@@ -109,6 +110,7 @@ extension NodeOptions {
     configuration.advertise = advertise
     configuration.transport = isTCPOnly ? .streams : .datagramsAndStreams
     configuration.name = name
+    configuration.zone = zone
     // Use `.embedded` instead of `.off`, because commands read the status page in process.
     configuration.statusPage = statusPage == .off ? .embedded : statusPage
     configuration.statusPage.hosts = pageHosts

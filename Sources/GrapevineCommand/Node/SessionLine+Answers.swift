@@ -10,11 +10,12 @@ extension SessionLine {
   init(started node: Node, _ options: NodeOptions) {
     let label = options.label.map(\.trimmed)
     let labelText = label.map(ByteText.word)
-    let location = "\(node.address)\(labelText.map { ", label \($0)" } ?? "")"
+    let zoneText = node.zone.map { " in \($0)" } ?? ""
+    let location = "\(node.address)\(zoneText)\(labelText.map { ", label \($0)" } ?? "")"
     let pid = ProcessIdentity.pid
     let page = options.pageURL(bound: node.runtime.boundEndpoint, advertised: node.address)
     let fields = node.id.fields.adding([
-      "address": "\(node.address)", "label": label, "page": page, "pid": pid,
+      "address": "\(node.address)", "label": label, "page": page, "pid": pid, "zone": node.zone,
     ])
     self.init("started", "\(ByteText.word(node.id.name)) at \(location), pid \(pid)", fields)
     if options.statusPage != .off {
@@ -48,7 +49,7 @@ extension SessionLine {
     member.id.fields.adding([
       "address": "\(member.address)", "state": state(of: member), "part": "\(member.shardState)",
       "keys": member.entries.count, "version": member.version, "self": JSON.boolean(member.isSelf),
-      "role": "\(member.shardState)", "keyCount": member.entries.count,
+      "role": "\(member.shardState)", "keyCount": member.entries.count, "zone": member.zone,
     ])
   }
 
@@ -65,7 +66,8 @@ extension SessionLine {
     }
     let state = "\(Self.state(of: member)), \(member.shardState), version \(member.version)"
     let fields = Self.fields(of: member).adding(["entries": entries.map(\.fields)])
-    self.init("show", "\(ByteText.word(member.name)) at \(member.address), \(state)", fields)
+    let place = "\(member.address)" + (member.zone.map { " in \($0)" } ?? "")
+    self.init("show", "\(ByteText.word(member.name)) at \(place), \(state)", fields)
     let table = TextTable.lines([["KEY", "VALUE", "VERSION"]] + rows, alignLeft: true)
     details = entries.isEmpty ? ["no keys"] : table
   }

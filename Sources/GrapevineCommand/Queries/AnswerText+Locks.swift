@@ -29,7 +29,7 @@ extension AnswerText {
       let states = ["reached": "has a majority", "starting": "waiting for its first majority"]
       let votes = "\(word("votes")) of \(word("majorityOf")) votes, \(word("needed")) needed"
       lines.append("\(name): \(states[word("state")] ?? "NO MAJORITY") (\(votes))")
-      for mistake in majority.list("mistakes") {
+      for mistake in majority.list("mistakes") + majority.list("warnings") {
         let text = ["reason", "fix"].compactMap(mistake.string).joined(separator: "; ")
         lines.append("\(name): WARNING: \(text.printable)")
       }

@@ -6,18 +6,22 @@ enum AnswerText {
   static func members(_ answer: JSON) -> [String] {
     let members = sorted(answer.list("members"), by: "name")
     let hasLeft = { (member: JSON) in member.string("state") == "left" }
+    let zone = members.contains { $0.string("zone") != nil } ? ["zone"] : []
     let rows = (members.filter { !hasLeft($0) } + members.filter(hasLeft)).map {
       member -> [String] in
       let keys = member.list("keys").map { "\($0.word("key"))=\(value(of: $0, limit: 24))" }
       let roundTrip = member["roundTripMilliseconds"].flatMap { 0..<1e9 ~= $0 ? $0.fixed(1) : nil }
-      return ["name", "address", "state", "role"].map(member.word) + [
+      return (["name", "address", "state", "role"] + zone).map(member.word) + [
         age(member.count("ageSeconds")),
         member.isTrue("self") ? "self" : roundTrip.map { "\($0)ms" } ?? "-",
         member.word("lagVersions"), lockSummary(of: member),
         (keys + omittedKeys(of: member)).joined(separator: ", "),
       ]
     }
-    let header = ["NAME", "ADDRESS", "STATE", "SHARDING", "AGE", "RTT", "LAG", "LOCKS", "KEYS"]
+    let header =
+      ["NAME", "ADDRESS", "STATE", "SHARDING"] + zone.map { $0.uppercased() } + [
+        "AGE", "RTT", "LAG", "LOCKS", "KEYS",
+      ]
     return TextTable.lines([header] + rows, alignLeft: true)
   }
 
@@ -41,7 +45,8 @@ enum AnswerText {
       [$0.word("key"), value(of: $0, limit: 60), $0.word("version")]
     }
     let table = TextTable.lines([["KEY", "VALUE", "VERSION"]] + rows, alignLeft: true)
-    return ["\(word("name")) at \(word("address")), \(state)"]
+    let zone = member.string("zone") == nil ? "" : " in \(word("zone"))"
+    return ["\(word("name")) at \(word("address"))\(zone), \(state)"]
       + (rows.isEmpty ? ["no keys"] : table) + omittedKeys(of: member)
   }
 
@@ -49,7 +54,7 @@ enum AnswerText {
     let (word, count) = (status.word, (status.member("members") ?? .null).word)
     func size(_ name: String) -> String { status.count(name).map(NumberText.bytes) ?? "-" }
     let live = "\(count("live")) live (\(count("suspected")) suspected, \(count("leaving")) leaving"
-    let rows: [[String]] = [
+    var rows: [[String]] = [
       ["name", word("name")],
       ["address", word("address")],
       ["status", "\(word("status")), \(status.isTrue("ready") ? "ready" : "not ready")"],
@@ -62,6 +67,7 @@ enum AnswerText {
       ["received", "\(word("packetsIn")) packets, \(size("bytesIn"))"],
       ["sent", "\(word("packetsOut")) packets, \(size("bytesOut"))"],
     ]
+    if status.string("zone") != nil { rows.insert(["zone", word("zone")], at: 2) }
     return TextTable.lines(rows, alignLeft: true) + majorities(status)
   }
 

@@ -48,6 +48,10 @@ extension ClusterView {
         json.add("reason", mistake.description)
         json.add("fix", mistake.fix)
       }
+      json.add("warnings", each: status.crowdedZone.map { [$0] } ?? []) { json, zone in
+        json.add("reason", zone.reason)
+        json.add("fix", zone.fix)
+      }
     }
   }
 

@@ -8,6 +8,8 @@ extension LiveView {
     public let key: String
     /// The member that has the value.
     public let member: MemberID
+    /// That member's zone; nil if it has none.
+    public let zone: String?
     /// The decoded value.
     public let value: Value
   }

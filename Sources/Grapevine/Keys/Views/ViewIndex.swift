@@ -21,7 +21,12 @@ package struct ViewIndex<Value: Sendable>: Sendable {
   var memberNames: [String] { members.keys.map(\.name) }
 
   /// Sets or deletes distinct entries of a member; an entry that fails to decode removes its item.
-  package mutating func apply(_ entries: [Entry], of member: MemberID, decode: Decode) {
+  package mutating func apply(
+    _ entries: [Entry],
+    of member: MemberID,
+    in zone: String? = nil,
+    decode: Decode
+  ) {
     let name = NameKey(name: member.name)
     var indexed = members.removeValue(forKey: name) ?? IndexedMember(id: member)
     indexed.versions.reserveCapacity(entries.count)
@@ -31,7 +36,7 @@ package struct ViewIndex<Value: Sendable>: Sendable {
       guard !entry.isDeleted else { return ItemTree.Change(nil, at: position) }
       do {
         let value = try decode(entry, member)
-        let item = LiveView<Value>.Item(key: position.key, member: member, value: value)
+        let item = LiveView<Value>.Item(key: position.key, member: member, zone: zone, value: value)
         return ItemTree.Change(item, at: position)
       } catch {
         return ItemTree.Change(nil, at: position)
@@ -42,10 +47,15 @@ package struct ViewIndex<Value: Sendable>: Sendable {
   }
 
   /// Replaces all entries of a member, skipping entries whose version is unchanged.
-  mutating func replaceEntries(of member: MemberID, with entries: [Entry], decode: Decode) {
+  mutating func replaceEntries(
+    of member: MemberID,
+    in zone: String?,
+    with entries: [Entry],
+    decode: Decode
+  ) {
     guard var stale = members[NameKey(name: member.name)], stale.id == member else {
       remove(member.name)
-      return apply(entries, of: member, decode: decode)
+      return apply(entries, of: member, in: zone, decode: decode)
     }
     let new = entries.filter {
       stale.versions.removeValue(forKey: NameKey(name: $0.key)) != $0.version
@@ -53,7 +63,7 @@ package struct ViewIndex<Value: Sendable>: Sendable {
     let gone = stale.versions.keys.map {
       Entry(key: $0.name, value: [], version: 0, isDeleted: true)
     }
-    apply(new + gone, of: member, decode: decode)
+    apply(new + gone, of: member, in: zone, decode: decode)
   }
 
   mutating func remove(_ member: String) {

@@ -75,12 +75,12 @@ final class ViewSource<Value: Sendable>: Sendable {
       case .unknown(let name): index.remove(name)
       case .changedKeys(let member, let find):
         guard member.isAvailable else { continue }
-        index.apply(find(), of: member.id, decode: decode)
+        index.apply(find(), of: member.id, in: member.zone, decode: decode)
       case .allKeys(let member, let find):
         let entries = find()
         if !entries.isEmpty { owners.append(member.name) }
         if member.isAvailable {
-          index.replaceEntries(of: member.id, with: entries, decode: decode)
+          index.replaceEntries(of: member.id, in: member.zone, with: entries, decode: decode)
         } else {
           index.remove(member.name)
         }

@@ -91,6 +91,7 @@ extension Node.Configuration {
     // Disable fast detection: a dialer's stream can close while the peer's process still runs.
     if dialer != nil { gossip.fastDetection = false }
     gossip.sendsOverConnections = effectiveTunnelLimits != nil
+    gossip.zone = zone
     let now = MonotonicClock.now()
     var engine = Engine(
       id: id,

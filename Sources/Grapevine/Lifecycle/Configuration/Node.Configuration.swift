@@ -33,6 +33,13 @@ extension Node {
     /// White space around it, such as a file's trailing newline, is ignored.
     public var name: String?
 
+    /// The node's availability zone or region, such as `eu-west-1a`; nil for none.
+    ///
+    /// Changes and broadcasts then cross between zones only a few times, and sharders can spread a
+    /// key's owners over zones. The name has 1 to 63 ASCII letters, digits, `-`, `_` or `.`. White
+    /// space around it is ignored.
+    public var zone: String?
+
     /// The number that distinguishes this instance from previous ones with the same name; nil to
     /// use the start time in milliseconds since 1970.
     ///
@@ -160,6 +167,7 @@ extension Node.Configuration {
     _ = try bindEndpoint()
     _ = try advertiseEndpoint(boundPort: 1)
     if let name { try InvalidConfiguration.check(word: name, name: "name", value: name) }
+    if let zone { try gossip.check(zone: zone) }
     for address in seedAddresses {
       guard let problem = PeerAddress.problem(with: address) else { continue }
       throw InvalidConfiguration(
@@ -271,7 +279,7 @@ extension Node.Configuration {
     }
   }
 
-  /// Validates every setting, and trims white space around the name and the label.
+  /// Validates every setting, and trims white space around the name, the zone and the label.
   ///
   /// Trimming makes a name read from a file equal to the same name typed elsewhere. `changes` lists
   /// the trimmed settings with their original values.
@@ -291,6 +299,7 @@ extension Node.Configuration {
       changes.append((setting, given))
     }
     trim(&configuration.name, "name")
+    trim(&configuration.zone, "zone")
     trim(&configuration.gossip.label, "gossip.label")
     return (configuration, changes)
   }

@@ -14,8 +14,10 @@ public struct Peer: ShardPeer, Hashable, Sendable {
   public let weight: Int
   /// Whether the member is the node that returned this peer.
   public let isSelf: Bool
+  /// The member's zone; nil if it has none.
+  public let zone: String?
 
-  /// Creates a peer.
+  /// Creates a peer without a zone.
   public init(
     id: MemberID,
     address: Endpoint,
@@ -23,11 +25,24 @@ public struct Peer: ShardPeer, Hashable, Sendable {
     weight: Int = 100,
     isSelf: Bool = false
   ) {
+    self.init(id: id, address: address, state: state, weight: weight, isSelf: isSelf, zone: nil)
+  }
+
+  /// Creates a peer in a zone.
+  public init(
+    id: MemberID,
+    address: Endpoint,
+    state: PeerState,
+    weight: Int = 100,
+    isSelf: Bool = false,
+    zone: String?
+  ) {
     self.id = id
     self.address = address
     self.state = state
     self.weight = weight
     self.isSelf = isSelf
+    self.zone = zone
   }
 
   /// The member's name, which determines the keys that it owns.
@@ -49,9 +64,10 @@ extension Peer: Codable {
     case isSelf
     case state
     case weight
+    case zone
   }
 
-  /// Decodes a peer in the format of ``encode(to:)``; `generation` and `weight` are optional.
+  /// Decodes the format of ``encode(to:)``; `generation`, `weight` and `zone` are optional.
   public init(from decoder: any Decoder) throws {
     let container = try decoder.container(keyedBy: CodingKeys.self)
     id = MemberID(
@@ -62,9 +78,10 @@ extension Peer: Codable {
     isSelf = try container.decode(Bool.self, forKey: .isSelf)
     state = try container.decode(PeerState.self, forKey: .state)
     weight = try container.decodeIfPresent(Int.self, forKey: .weight) ?? 100
+    zone = try container.decodeIfPresent(String.self, forKey: .zone)
   }
 
-  /// Writes an object with `name`, `generation`, `addr`, `isSelf`, `state` and `weight`.
+  /// Writes the fields `name`, `generation`, `addr`, `isSelf`, `state`, `weight` and any `zone`.
   public func encode(to encoder: any Encoder) throws {
     var container = encoder.container(keyedBy: CodingKeys.self)
     try container.encode(name, forKey: .name)
@@ -73,6 +90,7 @@ extension Peer: Codable {
     try container.encode(isSelf, forKey: .isSelf)
     try container.encode(state, forKey: .state)
     try container.encode(weight, forKey: .weight)
+    try container.encodeIfPresent(zone, forKey: .zone)
   }
 }
 
@@ -93,7 +111,8 @@ extension Member {
       address: address,
       state: shardState,
       weight: weight ?? 100,
-      isSelf: isSelf
+      isSelf: isSelf,
+      zone: zone
     )
   }
 }

@@ -67,6 +67,28 @@ public final class PeerSharder<Algorithm: Sharder>: Sendable where Algorithm.Pee
     }
   }
 
+  /// The `count` distinct peers that own `key`, with regard to their zones.
+  ///
+  /// With `acrossZones`, no zone gets a second owner before each zone has one. The owners in `zone`
+  /// come first, which doesn't change who the owners are.
+  ///
+  /// - Throws: As ``owners(of:count:for:)``.
+  public func owners(
+    of key: ShardKey,
+    count: Int,
+    for operation: ShardOperation,
+    acrossZones: Bool = false,
+    preferring zone: String? = nil
+  ) throws(ShardingError) -> [Peer] {
+    try current.owners(
+      of: key,
+      count: count,
+      for: operation,
+      acrossZones: acrossZones,
+      preferring: zone
+    )
+  }
+
   /// Whether this node owns `key`; false if no member owns keys.
   public func isOwnedBySelf(_ key: ShardKey, for operation: ShardOperation) -> Bool {
     (try? owner(of: key, for: operation))?.isSelf == true

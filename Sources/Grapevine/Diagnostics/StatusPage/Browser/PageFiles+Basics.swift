@@ -30,6 +30,7 @@ extension PageFiles {
       { id: "locks", title: "Locks", sign: -1,
         rank: member => member.lockCount + 1e9 * member.leads.length },
       { id: "address", title: "Address", rank: member => member.address },
+      { id: "zone", title: "Zone", rank: member => member.zone },
       { id: "keys", title: "Keys", rank: member => member.keyCount, sign: -1 },
       { id: "age", title: "Age", rank: member => member.ageSeconds },
       { id: "trip", title: "Round trip", rank: member => member.roundTripMilliseconds, sign: -1 },

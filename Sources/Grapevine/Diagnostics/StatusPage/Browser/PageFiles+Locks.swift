@@ -25,13 +25,15 @@ extension PageFiles {
       const lines = isInMinority
         ? ["This node is in a minority: most members don't answer, so it waits to take locks."]
         : [];
-      for (const { ring, election, state, majorityOf, votes, needed, mistakes } of majorities) {
+      for (const majority of majorities) {
+        const { ring, election, state, majorityOf, votes, needed, mistakes, warnings } = majority;
         const name = election == null ? `Ring ${ring}` : `Election ${election}`;
         if (state !== "reached") {
           lines.push(`${name}: this node has no majority${state === "starting" ? " yet" : ""} `
             + `(${votes} of ${majorityOf} votes, ${needed} needed).`);
         }
-        lines.push(...mistakes.map(({ reason, fix }) => `${name}: ${reason}; ${fix}.`));
+        lines.push(...[...mistakes, ...warnings]
+          .map(({ reason, fix }) => `${name}: ${reason}; ${fix}.`));
       }
       $("warnings").hidden = !lines.length;
       showList($("warnings"), [...lines.keys()], index => index, () => html("p"),

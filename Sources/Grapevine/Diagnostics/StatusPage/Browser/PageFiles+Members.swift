@@ -11,7 +11,7 @@ extension PageFiles {
       const query = $("search").value.trim().toLowerCase();
       const matching = members.filter(member =>
         ["state", "role"].every(field => !view[field] || has(member, field, view[field]))
-        && [member.name, member.address, holdings(member), preview(member)].join(" ")
+        && [member.name, member.address, member.zone, holdings(member), preview(member)].join(" ")
           .toLowerCase().includes(query));
       showFilters("state", Object.keys(shapes));
       showFilters("role", ["participant", "terminating", "viewer"]);
@@ -84,6 +84,7 @@ extension PageFiles {
       const filters = [view.state, view.role].filter(Boolean).join(", ");
       const shown = showPager($("pager"), view, matching.sort(compareMembers), showMembers,
         filters && ` (${filters})`);
+      $("main").classList.toggle("zoneless", !members.some(member => member.zone));
       const order = view.sign > 0 ? "ascending" : "descending";
       showList($("columns"), columns, column => column.id, createHeading, (heading, column) =>
         set(heading, { "aria-sort": column === view.column ? order : "none" }));
@@ -113,7 +114,7 @@ extension PageFiles {
         set(state, { class: member.state }).replaceChildren(icon(member.state), member.state);
       }
       const texts = [
-        member.role, holdings(member), member.address,
+        member.role, holdings(member), member.address, member.zone ?? "–",
         member.keyCount ? `${number(member.keyCount)} · ${preview(member)}` : "–",
         age(member.ageSeconds), member.self ? "this node" : trip(member.roundTripMilliseconds),
         number(member.lagVersions),
@@ -140,6 +141,7 @@ extension PageFiles {
         member.suspectedBy.length && ["Suspected by", member.suspectedBy.join(", ")],
         ["Sharding", member.role + (member.weight == null ? "" : `, weight ${member.weight}`)],
         ["Locks", holdings(member)], ["Address", member.address], ["Age", age(member.ageSeconds)],
+        member.zone && ["Zone", member.zone],
         ["Generation", member.generation], ["Version", number(member.version)],
         ...member.self ? [] : [
           ["Round trip", trip(member.roundTripMilliseconds)],

@@ -9,7 +9,8 @@ extension PageFiles {
       write($("name"), status.name);
       set(write($("ready"), readiness), { class: readiness === "ready" ? "live" : "suspected" });
       const facts = [
-        status.address, status.label && `cluster ${status.label}`,
+        status.address, status.zone && `zone ${status.zone}`,
+        status.label && `cluster ${status.label}`,
         status.encrypted ? "gossip encrypted" : "gossip not encrypted",
         `${size(status.stateBytes)} of state`, `running for ${age(status.uptimeSeconds)}`,
       ].filter(Boolean);

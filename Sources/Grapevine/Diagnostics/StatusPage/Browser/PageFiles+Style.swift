@@ -92,9 +92,10 @@ extension PageFiles {
     th[aria-sort=ascending] button::after { content: " ↑"; }
     th[aria-sort=descending] button::after { content: " ↓"; }
     th.name { width: 20%; }
+    .zoneless .zone { display: none; }
     th.address, th.locks { width: 13%; }
     /* Names wrap, because those of pods differ only at the end. */
-    td.name, td.holder, .shares a { white-space: normal; overflow-wrap: anywhere; }
+    td.name, td.zone, td.holder, .shares a { white-space: normal; overflow-wrap: anywhere; }
     th.age, th.lag { width: 82px; }
     th.keys { width: auto; }
     tr .age, tr .trip, tr .lag { text-align: right; }
@@ -138,7 +139,7 @@ extension PageFiles {
       th.name, th.address, th.locks { width: auto; }
     }
     @media (max-width: 600px) {
-      tr .address, tr .lag, tr .trip, tr .extra { display: none; }
+      tr .address, tr .zone, tr .lag, tr .trip, tr .extra { display: none; }
       .plain th, .plain th.wide, .plain th.flow { width: auto; padding: 9px 2px; }
       .plain { font-size: 12px; }
       .plain td { white-space: normal; }
