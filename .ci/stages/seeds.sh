@@ -17,4 +17,5 @@ same_twice simulate-messages --runs 50
 same_twice compare losses --nodes 16 --runs 10
 same_twice survey --nodes 16 --runs 10
 evaluated survey --nodes 48 --runs 100
+same_twice zones --nodes 24
 evaluated shard

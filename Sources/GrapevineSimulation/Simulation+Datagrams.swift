@@ -19,6 +19,8 @@ extension Simulation {
       trace?.packet(at: now, from: Trace.name(node), to: "\(target)", bytes, .noReceiver)
       return
     }
+    let isChange = bytes.kind == .push || bytes.kind == .delta
+    countCrossing(bytes.count + Traffic.headerSize, isChange: isChange, from: node, to: targetNode)
     transmitCopy(bytes, from: node, to: target, targetNode)
     if conditions.duplication.sample(&random) {
       networkCounters.duplicated += 1
@@ -55,7 +57,7 @@ extension Simulation {
       traceDrop(bytes, node, targetNode, .queueFull)
       return
     }
-    var delay = (rule?.latency ?? conditions.latency).sample(&random)
+    var delay = (rule?.latency ?? latency(from: node, to: targetNode)).sample(&random)
     if conditions.reordering.sample(&random) {
       networkCounters.reordered += 1
       delay += 1 + random.below(max(1, conditions.reorderingDelay.wholeNanoseconds))

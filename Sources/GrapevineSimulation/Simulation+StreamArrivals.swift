@@ -128,7 +128,8 @@ extension Simulation {
     guard let sender = connection.sender(handle.isForward),
       let receiver = connection.receiver(handle.isForward)
     else { return }
-    let latency = rules[Link(source: receiver, target: sender)]?.latency ?? conditions.latency
+    let latency =
+      rules[Link(source: receiver, target: sender)]?.latency ?? latency(from: receiver, to: sender)
     heap.push(
       .streamAcknowledgement(handle, count: count),
       at: time + latency.sample(&random)

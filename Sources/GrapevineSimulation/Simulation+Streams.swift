@@ -132,6 +132,7 @@ extension Simulation {
     }
     guard written > 0 else { return false }
     nodes[sender].traffic.streamBytesOut += written
+    countCrossing(written, isChange: true, from: sender, to: receiver)
     guard let id = connection.senderStream(handle.isForward) else { return false }
     nodes[sender].engine.streamWrote(id, written, now: clockReading(of: sender))
     return true
@@ -183,7 +184,7 @@ extension Simulation {
   func transitTime(from sender: Int, to receiver: Int, size: Int) -> UInt64 {
     let rule = rules[Link(source: sender, target: receiver)]
     let loss = rule?.loss ?? conditions.loss
-    let latency = (rule?.latency ?? conditions.latency).sample(&random)
+    let latency = (rule?.latency ?? latency(from: sender, to: receiver)).sample(&random)
     let segmentCount = max(1, (size - 1) / StreamCongestion.segmentSize + 1)
     let wireSize = size + segmentCount * 40
     let departure =

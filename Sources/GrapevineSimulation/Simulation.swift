@@ -67,6 +67,7 @@ package final class Simulation {
       updateFaultLog()
     }
   }
+  @exclusivity(unchecked) package var regions: Regions?
   /// Counts of the datagrams that the network dropped, duplicated or reordered.
   @exclusivity(unchecked) package var networkCounters = NetworkCounters()
   /// A hash of everything delivered so far.

@@ -61,7 +61,9 @@ private let seeds: Range<UInt64> = {
     let usual = values(GossipConfiguration())
     var undrawn = Set(usual.map(\.name))
     for seed in 0..<400 as Range<UInt64> {
-      let drawn = values(Swarm.randomOptions(seed).configuration)
+      var options = Swarm.randomOptions(seed)
+      options.configuration.zone = options.zones[0]
+      let drawn = values(options.configuration)
       for (value, other) in zip(drawn, usual) where value.text != other.text {
         undrawn.remove(value.name)
       }

@@ -68,6 +68,7 @@ enum Program {
     case .simulateMessages: try SimulateMessages.run(measurement)
     case .simulateLocks: try SimulateLocks.run(measurement)
     case .survey: try Survey(measurement.options).run(measurement.progress)
+    case .zones: try Zones.run(measurement)
     case .bench: try Bench.run(measurement)
     case .processes: try Processes.run(measurement)
     case .exits: try Exits.run(measurement)

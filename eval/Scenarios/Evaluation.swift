@@ -58,7 +58,7 @@ package enum Evaluation {
     case .scale: try ScaleSweep(measurement).run()
     case .messages: throw CommandError("messages needs real nodes")
     case .simulate, .locks, .handover, .shard, .bench, .processes, .report, .simulateMessages,
-      .simulateLocks, .ring, .exits, .peers, .survey:
+      .simulateLocks, .ring, .exits, .peers, .survey, .zones:
       throw CommandError("\(measurement.options.scenario.rawValue) has no cluster")
     }
   }
@@ -66,12 +66,16 @@ package enum Evaluation {
   /// Returns the object that `--json` writes.
   package static func json(_ options: Options, _ outcome: Outcome) -> JSON {
     let name: JSON = ["scenario": options.scenario.rawValue]
-    let conditions: JSON = [
+    var conditions: JSON = [
       "nodes": options.nodes, "network": options.network.rawValue,
       "interval_ms": options.interval.milliseconds, "seed": options.seed,
       "loss": options.scenario == .survey ? nil : options.loss,
       "runs": options.runs,
     ]
+    if options.zoneCount > 0 {
+      let latency = options.zoneLatency.milliseconds
+      conditions = conditions.adding(["zones": options.zoneCount, "zone_latency_ms": latency])
+    }
     return (Scenario.fixed.contains(options.scenario) ? name : name.adding(conditions))
       .adding(outcome.json).adding(["failures": outcome.failures])
   }

@@ -22,9 +22,11 @@ package final class ExchangeCheck: Check {
   /// The members that joined during the last input.
   private var newMembers: [MemberKey] = []
   private var states = PerNode<State>()
+  /// The zones of all processes so far.
+  private var zones: Set<String?> = []
 
   private struct State {
-    let limits: PacketLimits
+    var limits: PacketLimits
     var pushCount = 0
     var observedCount = 0
     var takeoverCount = 0
@@ -46,7 +48,9 @@ package final class ExchangeCheck: Check {
   }
 
   override func didStart(_ node: Int) {
-    states.reset(node, State(limits: PacketLimits(simulation.nodes[node].configuration)))
+    let configuration = simulation.nodes[node].configuration
+    states.reset(node, State(limits: PacketLimits(configuration)))
+    zones.insert(configuration.zone)
   }
 
   override func didSend(_ packet: [UInt8], from node: Int, to target: Endpoint) {
@@ -80,6 +84,11 @@ package final class ExchangeCheck: Check {
         lockPacketLimit: engine.lockPacketLimit,
         takeoverCount: max(states[node].takeoverCount, engine.takeoverCount)
       )
+      if engine.configuration.zone != nil {
+        states[node].limits.otherZoneCount = zones.count - (zones.contains(nil) ? 2 : 1)
+        // A member counts as having no zone until its first entry has arrived.
+        states[node].limits.circleCount = 2
+      }
       verifyRoles(input, states[node].limits, load, at: node)
       verify(input, states[node].limits, load, at: node)
       if packets.count > 1, case .datagram(_, let size, let source) = input {
@@ -154,8 +163,12 @@ extension ExchangeCheck {
   private struct PacketLimits {
     let burst: Int
     let fanout: Int
-    /// The number of packets in one push, including the extra tree used under packet loss.
-    let push: Int
+    /// The number of trees in one push, including the extra one under packet loss.
+    let treeCount: Int
+    /// The zones that get one copy of each tree.
+    var otherZoneCount: Int = 0
+    /// The groups that each get a whole tree: a node's own zone, and the members without one.
+    var circleCount: Int = 1
     /// The number of pings sent to verify down reports from other nodes.
     let challenges: Int
     /// The number of `pingRequest` packets needed if all probe slots are in use.
@@ -174,12 +187,14 @@ extension ExchangeCheck {
     let packetSize: Int
 
     /// The bytes of one shared push, which may go to every member if it is small.
-    var sharedPush: Int { fanout * packetSize }
+    var sharedPush: Int { (circleCount * fanout + otherZoneCount) * packetSize }
+    /// The number of packets in one push.
+    var push: Int { treeCount * (circleCount * fanout + otherZoneCount) }
 
     init(_ configuration: GossipConfiguration) {
       burst = configuration.burst
       fanout = configuration.pushFanout
-      push = (configuration.pushRedundancy + 1) * configuration.pushFanout
+      treeCount = configuration.pushRedundancy + 1
       challenges = configuration.verificationLimit
       relays = configuration.verificationLimit * configuration.relayCount
       relayCount = configuration.relayCount
@@ -203,7 +218,7 @@ extension ExchangeCheck {
       case (.sharedPush, _): load.newPushCount * sharedPush
       case (.piece, .datagram(.digest, _, _)): PullRequest.windowLimit
       case (.pull, .datagram), (.pull, .deadline): LinkMonitor.neighborLimit
-      case (.hint, .deadline): observerCount
+      case (.hint, .deadline): circleCount * observerCount + min(1, otherZoneCount)
       case (.piece, _), (.pull, _), (.hint, _): 0
       }
     }

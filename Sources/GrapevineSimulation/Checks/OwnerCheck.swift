@@ -40,6 +40,7 @@ package final class OwnerCheck: Check {
     let needed = (internalCount + Self.entriesPerCorrection - 1) / Self.entriesPerCorrection
     switch input {
     case .call: break
+    case .start where engine.configuration.zone != nil && internalCount == 1: break
     case .deadline where needed <= corrections[node]: corrections[node] -= needed
     default:
       guard internalCount > 0 else { return }

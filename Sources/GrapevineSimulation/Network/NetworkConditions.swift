@@ -90,6 +90,10 @@ package struct Traffic: Sendable, Hashable {
   package var streamBytesIn = 0
   /// The largest number of bytes ever queued on one stream.
   package var streamQueuePeak = 0
+  /// The bytes sent to other ``Regions``; packets count with their headers.
+  package var crossingBytes: Int = 0
+  /// The part of these bytes that is in pushes, deltas and streams.
+  package var crossingChangeBytes: Int = 0
 
   /// The bytes of a datagram's IPv4 and UDP headers.
   package static let headerSize = 28

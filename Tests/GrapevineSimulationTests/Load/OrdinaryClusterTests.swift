@@ -15,6 +15,7 @@ import Testing
     (cluster.size, cluster.writerCount, cluster.valueSize, cluster.broadcastRate) = (8, 4, 8, 0)
     (cluster.trip, cluster.jitterPercent, cluster.regionCount) = (.milliseconds(30), 50, 1)
     (cluster.rate, cluster.lossPerMille) = load
+    cluster.zoneCount = 0
     (cluster.trouble, cluster.pause) = (trouble, .milliseconds(950))
     let report = try SurveyTrial(cluster).run()
     #expect(report.delay >= cluster.trip / 2 && !report.isLate && !report.isOverBudget)

@@ -29,6 +29,9 @@ final class SimulatedCluster: Cluster {
       checking: options.runsChecks ? .everything : .limits
     )
     simulation.eventLogLimit = 0
+    if options.zoneCount > 0 {
+      simulation.regions = Regions(count: options.zoneCount, latency: .fixed(options.zoneLatency))
+    }
     configuration = GossipConfiguration(options)
     simulation.eventHandler = { [unowned self] in handleEvent($0) }
   }
@@ -55,7 +58,14 @@ final class SimulatedCluster: Cluster {
 
   var now: Instant { simulation.now }
 
-  func start(_ name: String) -> Int { simulation.add(name: name, configuration: configuration) }
+  func start(_ name: String) -> Int {
+    var configuration = configuration
+    configuration.zone = Regions.zone(
+      of: simulation.nodeIndices.count,
+      among: simulation.regions?.count ?? 0
+    )
+    return simulation.add(name: name, configuration: configuration)
+  }
 
   func join(_ nodes: [Int], through member: Int) {
     for node in nodes { simulation.join(node, to: member) }
@@ -77,6 +87,8 @@ final class SimulatedCluster: Cluster {
   }
 
   func prometheusText(of node: Int) -> String? { nil }
+
+  func crossingBytes(of node: Int) -> Int { simulation.traffic(of: node).crossingBytes }
 
   func recordDownReports() { isRecordingDownReports = true }
 

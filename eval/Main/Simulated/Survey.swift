@@ -85,9 +85,15 @@ final class Survey: Sendable {
 
   private func list(_ title: String, _ reports: [SurveyReport]) -> [String] {
     let entries = reports.prefix(Self.listLength).flatMap { report -> [String] in
-      let times = [report.delay, report.cluster.delayLimit].map { $0.milliseconds.fixed(1) }
+      let isNear = report.lateness > report.delay / report.cluster.delayLimit
+      let pair =
+        isNear
+        ? [report.nearDelay, report.cluster.nearDelayLimit]
+        : [report.delay, report.cluster.delayLimit]
+      let times = pair.map { $0.milliseconds.fixed(1) }
       let figures =
-        "\(times[0]) of \(times[1]) ms, \(report.packets) of \(report.packetBudget) packets/s, "
+        "\(times[0]) of \(times[1]) ms\(isNear ? " in a zone" : ""), "
+        + "\(report.packets) of \(report.packetBudget) packets/s, "
         + "\(report.bytes / 1_000) of \(report.byteBudget / 1_000) kB/s"
       let details = TextLayout.listed(report.cluster.conditions, 76)
       return ["  " + figures] + (details + [command(for: report.cluster)]).map { "    " + $0 }
@@ -100,6 +106,8 @@ final class Survey: Sendable {
     return [
       "seed": cluster.seed, "nodes": cluster.size, "trip_ms": cluster.trip.milliseconds,
       "jitter_percent": cluster.jitterPercent, "regions": cluster.regionCount,
+      "zones": cluster.zoneCount, "near_delay_ms": report.nearDelay.milliseconds,
+      "near_limit_ms": cluster.nearDelayLimit.milliseconds, "crossing_bytes": report.crossingBytes,
       "loss": Double(cluster.lossPerMille) / 1_000, "writes_per_second": report.writeRate,
       "steady_writes_per_second": cluster.rate, "writers": cluster.writerCount,
       "burst": cluster.burstLength,

@@ -30,6 +30,8 @@ package protocol Cluster: AnyObject {
   func read<Result>(_ node: Int, _ body: (borrowing Engine, Instant) -> Result) -> Result
   /// Returns the node's metrics in Prometheus text format, or nil if this cluster exports none.
   func prometheusText(of node: Int) -> String?
+  /// Returns the bytes that the node has sent to other zones, with the headers of IP and UDP.
+  func crossingBytes(of node: Int) -> Int
   /// Measures how long it takes to forward one raw UDP packet to every node along a tree.
   ///
   /// Returns nil if the cluster has no UDP sockets.

@@ -12,6 +12,8 @@ package struct TrafficCount: Equatable {
   var pushes = 0.0
   var pushPackets = 0.0
   var pulls = 0.0
+  /// The part of ``allBytes`` that went to other zones.
+  var crossingBytes: Double = 0
 
   /// The combined size of an IPv4 and a UDP header, in bytes.
   static let headerSize = 28.0
@@ -48,7 +50,8 @@ package struct TrafficCount: Equatable {
       streams: merge(streams, other.streams),
       pushes: merge(pushes, other.pushes),
       pushPackets: merge(pushPackets, other.pushPackets),
-      pulls: merge(pulls, other.pulls)
+      pulls: merge(pulls, other.pulls),
+      crossingBytes: merge(crossingBytes, other.crossingBytes)
     )
   }
 
@@ -60,6 +63,9 @@ package struct TrafficCount: Equatable {
 }
 
 extension Cluster {
+  /// A cluster has no zones by default.
+  package func crossingBytes(of node: Int) -> Int { 0 }
+
   /// Returns the total traffic that the nodes have sent since they started.
   package func traffic(of nodes: [Int]) -> TrafficCount {
     nodes.reduce(into: TrafficCount()) { sum, node in
@@ -71,6 +77,7 @@ extension Cluster {
       sum.pushes += Double(metrics.pushesOut)
       sum.pushPackets += Double(metrics.pushPacketsOut)
       sum.pulls += Double(metrics.pullsOut)
+      sum.crossingBytes += Double(crossingBytes(of: node))
     }
   }
 

@@ -125,6 +125,9 @@ extension Options {
           "which sends as fast as it can: leave out one of them"
         )
       }
+      if option.name == "--zone-latency", zoneCount == 0 {
+        throw UsageError("--zone-latency needs zones: add --zones 3, for example")
+      }
       if let needed = option.network, needed != network {
         throw option.notApplicableError("the \(network) network", "only to --network \(needed)")
       }
@@ -165,6 +168,8 @@ extension Options {
     case .compareDetection where nodes > 1_024: "at most 1024"
     case .processes where nodes < Options.processCount + 2: "at least \(Options.processCount + 2)"
     case .survey where !(3...1_000 ~= nodes): "at least 3 and at most 1000"
+    case .zones where nodes < 2 * zoneCount || nodes > 4_000:
+      "at least \(2 * zoneCount), two for each zone, and at most 4000"
     case .exits where nodes > 1_000: "at most 1000"
     case .peers where nodes > 256: "at most 256"
     case .peers where nodes < 2 * runs + 4: "at least \(2 * runs + 4) with --runs \(runs)"

@@ -7,7 +7,7 @@ extension Options {
 
   /// All options, in the order in which the help lists them.
   static let table: [Option<Options>] =
-    generalOptions + workloadOptions + faultOptions + messageOptions + simulateOptions
+    generalOptions + zoneOptions + workloadOptions + faultOptions + messageOptions + simulateOptions
     + debuggingOptions + shardOptions + benchOptions
     + outputOptions
 
@@ -64,7 +64,7 @@ extension Options {
     .accepts("a number from 0 to 0.9, such as 0.25", default: "0") {
       $0.loss = try ValueText.decimal($1.text()).validated((0...0.9).contains)
     }
-    .only(for: Scenario.withNetwork),
+    .only(for: Scenario.withNetwork + [.zones]),
     Row(
       "--latency TIME",
       "The one-way latency: 1ms for all packets, or a range such as 1ms..5ms to pick from evenly."
@@ -72,7 +72,7 @@ extension Options {
     .accepts("a duration up to 10s, such as 1ms, or a range such as 1ms..5ms", default: "1ms") {
       $0.latency = try ValueText.durations($1.text()).validated { $0.upperBound <= .seconds(10) }
     }
-    .only(for: Scenario.withNetwork.filter { $0 != .messages } + [.scale], on: .simulated),
+    .only(for: Scenario.withNetwork.filter { $0 != .messages } + [.scale, .zones], on: .simulated),
     Row(
       "--link-speed SPEED",
       "The speed of each node's link in each direction, once the cluster has formed. A link queues "
@@ -103,6 +103,14 @@ extension Options {
     .choice(\.push, ["on": .tree, "off": .off])
     .only(for: Scenario.withNetwork),
   ]
+
+  private static let zoneOptions: [Row] = [
+    Row("--zones N", "Puts the nodes into this many zones in turn; --latency applies within each.")
+      .count(\.zoneCount, 2...ZoneIndex.limit)
+      .describingDefault { $0.zoneCount == 0 ? "none" : "\($0.zoneCount)" },
+    Row("--zone-latency TIME", "The one-way latency between two zones.")
+      .duration(\.zoneLatency, "1ms..10s", "2ms or 80ms"),
+  ].map { $0.only(for: Scenario.withZones, on: .simulated) }
 
   private static let workloadOptions = [
     Row("--duration TIME", "How long to watch the cluster or keep it busy.")
@@ -193,7 +201,10 @@ extension Options {
     Row("--checks", "Checks all protocol invariants during the run, as simulate does.")
       .flag(\.runsChecks).only(for: [.idle], on: .simulated),
     Row("--rate N", "The number of updates or broadcasts per second, of each node that writes.")
-      .count(\.rate, 1...1_000_000).only(for: [.throughput, .messages] + Scenario.withWorkload),
+      .remark(for: .zones, "it is the rate of the whole busy cluster.")
+      .count(\.rate, 1...1_000_000).only(
+        for: [.throughput, .messages, .zones] + Scenario.withWorkload
+      ),
     Row("--expiry TIME", "How long nodes list a member that left or is down.")
       .duration(\.expiry, "100ms..24h", "60s").describingDefault { _ in "60s" }
       .only(for: [.detect, .partition, .churn]),

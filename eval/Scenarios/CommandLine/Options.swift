@@ -13,6 +13,9 @@ package struct Options: Sendable, Equatable {
   package var slowInterval: Duration = .seconds(10)
   package var loss = 0.0
   package var latency: ClosedRange<Duration> = .milliseconds(1) ... .milliseconds(1)
+  /// The number of zones that the nodes belong to in turn; 0 for none.
+  package var zoneCount: Int
+  package var zoneLatency: Duration = .milliseconds(80)
   package var loops = 1
   package var push = PushMode.tree
   package var isTCPOnly = false
@@ -71,8 +74,9 @@ package struct Options: Sendable, Equatable {
     keyCount =
       [Scenario.throughput: 1_000, .shard: 100_000, .ring: 4_096, .messages: 1][scenario]
       ?? (hasWorkload ? 1 : 10_000)
-    rate = hasWorkload ? 10 : scenario == .messages ? 100 : 5_000
+    rate = hasWorkload ? 10 : [Scenario.messages: 100, .zones: 640][scenario] ?? 5_000
     writers = scenario == .load ? nil : 0
+    zoneCount = scenario == .zones ? 3 : 0
     victims = scenario == .partition ? 0 : 1
   }
 

@@ -115,13 +115,22 @@ extension Scenario {
     """,
     .survey: """
     Draws one cluster for each seed, starting at --seed: its size, distances, jitter, regions, \
-    loss, writes and broadcasts, and perhaps one member in trouble. No link is full. 19 of 20 \
+    zones, loss, writes, broadcasts, and perhaps one member in trouble. No link is full. 19 of 20 \
     writes must reach all healthy members within three one-way trips plus 30 ms, or twice that \
-    under loss. A node may send 300 packets and 70 kB a second, and more for large values or over \
+    under loss. Within a zone, that zone's trips count. A node \
+    may send 300 packets and 70 kB a second, and more for zones, large values or over \
     640 writes a second. The survey fails if over 1 % of the clusters are late or over that \
     budget. It also fails if one takes three times its limit, if a healthy node takes its link for \
     full (a detachment), or if a member never catches up. The worst clusters are printed with the \
     command that repeats each.
+    """,
+    .zones: """
+    Runs a quiet and a busy cluster on a network with several zones. Each runs twice: once the \
+    nodes know their zones, and once they don't. It reports the time in which 19 of 20 writes \
+    reach the writer's zone and all members, and the bytes that cross between zones. Changes are \
+    pushes, hints, deltas and streams, with the headers of IP and UDP. At the end of each quiet \
+    run, one zone is cut off. The run fails if the others don't all declare that zone down \
+    within a minute, or if they declare another member down.
     """,
     .simulateMessages: """
     Runs the production engine in a simulator, with one seed per run, starting at --seed. Nodes \

@@ -3,7 +3,7 @@ package enum Scenario: String, Sendable, CaseIterable {
   case propagate, discover, bootstrap, detect, idle, sync, partition, churn, throughput, load
   case compareDetection = "compare-detection"
   case simulate, shard, locks, handover, ring, bench, processes, compare, report, scale, messages
-  case exits, peers, survey
+  case exits, peers, survey, zones
   case simulateMessages = "simulate-messages"
   case simulateLocks = "simulate-locks"
 
@@ -38,6 +38,7 @@ package enum Scenario: String, Sendable, CaseIterable {
     case .throughput: ("time until all nodes agree after a steady stream of updates", 64, nil)
     case .load: ("traffic and staleness while many nodes write", 64, nil)
     case .survey: ("random clusters, held against the promise on delay", 256, 200)
+    case .zones: ("delays and traffic with and without zones, and the loss of one", 64, nil)
     case .compareDetection: ("a model of kite's crash detection", 256, 10)
     case .simulate: ("random clusters with random faults, and all invariants checked", 64, nil)
     case .shard: ("placement algorithms: balance, moved keys, speed", 100, nil)
@@ -66,6 +67,9 @@ package enum Scenario: String, Sendable, CaseIterable {
   /// The scenarios that accept `--writers`, and run a ``Workload``.
   static let withWorkload: [Scenario] = [.propagate, .detect, .load]
 
+  /// The scenarios that accept `--zones`.
+  static let withZones: [Scenario] = withNetwork.filter { $0 != .messages } + [.zones]
+
   /// The scenarios that accept `--runs`.
   static let withRuns = allCases.filter { $0.outline.runs != nil }
 
@@ -76,7 +80,7 @@ package enum Scenario: String, Sendable, CaseIterable {
   /// a seed.
   static let configurable = allCases.filter {
     !(fixed + seededTrials + [.simulate, .shard, .ring, .processes, .exits, .peers, .report])
-      .contains($0) && $0 != .survey
+      .contains($0) && $0 != .survey && $0 != .zones
   }
 }
 

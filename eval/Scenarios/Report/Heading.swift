@@ -60,7 +60,10 @@ extension Evaluation {
       let push = options.push == .tree ? [] : ["push off"]
       let network = options.grpcFolder == nil ? options.network.rawValue : "gRPC on loopback"
       let links = options.linkSpeed.map { ["links of \($0.text)"] } ?? []
-      return [nodes, network, networkDetail] + links + [loss] + push + [interval, extent, seed]
+      let zones = "\(options.zoneCount) zones \(options.zoneLatency.text) apart"
+      let start = [nodes, network, networkDetail] + (options.zoneCount > 0 ? [zones] : [])
+      guard options.scenario != .zones else { return start + [loss, seed] }
+      return start + links + [loss] + push + [interval, extent, seed]
     }
   }
 

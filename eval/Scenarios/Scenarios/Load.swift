@@ -75,6 +75,7 @@ final class Load: Experiment {
       "duration_ms": options.duration.milliseconds, "writes_per_s": rate,
       "packets_per_node_per_s": mean.packets, "bytes_per_node_per_s": mean.allBytes,
       "stream_bytes_per_node_per_s": mean.streamBytes,
+      "crossing_bytes_per_node_per_s": options.zoneCount > 0 ? mean.crossingBytes : nil,
       "busiest_node_bytes_per_s": traffic.map(\.allBytes).max(),
       // A writer doesn't receive its own entries.
       "entry_bytes_per_node_per_s": Double(writtenSize) * (count - 1) / count / seconds,
@@ -128,6 +129,7 @@ final class Load: Experiment {
     Column("packets sent", "packets_per_node_per_s", digits: 1),
     Column("bytes sent, with IP and UDP headers", "bytes_per_node_per_s"),
     Column("  over streams, without TCP headers", "stream_bytes_per_node_per_s"),
+    Column("  to other zones", "crossing_bytes_per_node_per_s"),
     Column("  by the busiest node", "busiest_node_bytes_per_s"),
     Column("bytes of the keys and values that others wrote", "entry_bytes_per_node_per_s"),
     Column("  that arrived as updates", "update_bytes_per_node_per_s"),

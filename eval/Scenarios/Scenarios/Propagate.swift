@@ -92,6 +92,10 @@ final class Propagate: Experiment {
       addLine("pulls per update: \(pulls.fixed(1))")
       addLine("bytes per update, with headers: \(bytes.asBytes)")
     }
+    if options.zoneCount > 0, let crossing = mean(\.crossingBytes).map({ max(0, $0) }) {
+      addLine("  between zones: \(crossing.asBytes)")
+      outcome.add(["crossing_bytes_per_update": crossing])
+    }
     let rate = "\(idle.packets.fixed(1)) packets/s, \(idle.wireBytes.asBytes)/s"
     outcome.lines += ["traffic of the idle cluster: \(rate) with headers", peak.line]
     if let pollingError {

@@ -21,6 +21,8 @@ package struct WriteLoad: Sendable {
   /// The bytes that the last member broadcasts in a second, in messages of 1,000 bytes.
   package var broadcastBytes: Int = 0
   package var conditions: NetworkConditions = NetworkConditions()
+  /// The number of zones that the members name in turn; 0 for none.
+  package var zoneCount: Int = 0
   package var configuration: GossipConfiguration = GossipConfiguration()
 
   /// What a run cost, for each node and second, and how stale its replicas were.
@@ -111,6 +113,8 @@ package struct WriteLoad: Sendable {
     let simulation = Simulation(seed: seed, conditions: calm, checking: .limits)
     simulation.eventLogLimit = 0
     for node in 0..<size {
+      var configuration = configuration
+      configuration.zone = Regions.zone(of: node, among: zoneCount)
       simulation.add(name: "\(node)", configuration: configuration)
       if node > 0 { simulation.join(node, to: 0) }
     }
@@ -143,7 +147,7 @@ package struct WriteLoad: Sendable {
   /// Measures staleness from the nodes' events.
   private final class Recorder {
     var report: Report = Report()
-    /// The time of each write, by writer; the write at index `i` has the version `i + 1`.
+    /// The time of each write, by writer, in the order of their versions; a zone takes the first.
     var writeTimes: [[Instant]]
     private let load: WriteLoad
     /// The number of writes of a key that a node has covered, by node, writer and key.
@@ -158,9 +162,10 @@ package struct WriteLoad: Sendable {
     func observe(_ observed: ObservedEvent) {
       if case .member(.down) = observed.event { report.downCount += 1 }
       guard case .member(.keySet(let id, let entry)) = observed.event, let writer = Int(id.name),
-        writeTimes.indices.contains(writer), entry.version <= writeTimes[writer].count
+        case let index = Int(entry.version) - (load.zoneCount > 0 ? 2 : 1),
+        writeTimes.indices.contains(writer), index < writeTimes[writer].count
       else { return }
-      let (round, key) = Int(entry.version - 1).quotientAndRemainder(dividingBy: load.keyCount)
+      let (round, key) = index.quotientAndRemainder(dividingBy: load.keyCount)
       let place = (observed.node * writeTimes.count + writer) * load.keyCount + key
       // A member that expires and returns brings its keys again.
       guard round >= covered[place] else { return }

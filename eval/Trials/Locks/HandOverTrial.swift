@@ -190,6 +190,7 @@ extension HandOverTrial {
   private func addNode() -> Int {
     var configuration = GossipConfiguration()
     configuration.suspicionGrace = suspicionGraces[random.index(suspicionGraces.count)]
+    configuration.zone = ZonePlan(seed: simulation.seed)[simulation.nodeIndices.count]
     let node = simulation.add(
       name: "node-\(simulation.nodeIndices.count)",
       generation: generation,

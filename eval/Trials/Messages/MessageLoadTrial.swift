@@ -42,6 +42,7 @@ package final class MessageLoadTrial {
     simulation.checksFalsePositives = false
     simulation.conditions.latency = .fixed(.microseconds(100 + random.below(2_000)))
     for node in 0..<size {
+      configuration.zone = ZonePlan(seed: seed)[node]
       simulation.add(name: "node-\(node)", configuration: configuration)
       if node > 0 { simulation.join(node, to: 0) }
     }
@@ -97,7 +98,15 @@ package final class MessageLoadTrial {
     let rate = 250_000 + random.index(1_000_000)
     simulation.setBandwidth(0, bytesPerSecond: UInt64(rate))
     simulation.conditions.lineQueueLimit = UInt64(4_000 + rate * (1 + random.index(4)) / 20)
-    let copyCount = min(size - 1, simulation.configuration(of: 0).pushFanout)
+    let sender = simulation.configuration(of: 0)
+    let zones = (1..<size).map { sender.zone == nil ? nil : simulation.configuration(of: $0).zone }
+    let copyCount = Set(zones).reduce(0) { sum, zone in
+      sum
+        + min(
+          zones.count { $0 == zone },
+          zone == nil || zone == sender.zone ? sender.pushFanout : 1
+        )
+    }
     let before = simulation.traffic(of: 0)
     for _ in 0..<5 * rate / copyCount / 1_000 { try broadcast(size: 1_000) }
     try awaitDelivery(within: .seconds(10), TrafficCheck.self)

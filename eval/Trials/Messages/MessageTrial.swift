@@ -84,6 +84,7 @@ package final class MessageTrial {
   private func randomConfiguration(_ expiry: Duration) -> GossipConfiguration {
     var configuration = GossipConfiguration()
     configuration.memberExpiry = expiry
+    configuration.zone = ZonePlan(seed: simulation.seed)[simulation.nodeIndices.count]
     configuration.pushFanout = 2 + random.index(7)
     if random.chance(1, outOf: 8) { configuration.maximumPacketSize = 512 + random.index(8_000) }
     guard isHarsh else { return configuration }

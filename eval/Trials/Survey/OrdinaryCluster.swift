@@ -22,8 +22,11 @@ package struct OrdinaryCluster: Sendable, Hashable {
   package var trip: Duration
   /// By how many percent a trip can be shorter than the longest one on its path.
   package var jitterPercent: Int
-  /// With several regions, a trip within a region takes at most 1 ms.
   package var regionCount: Int
+  /// The longest one-way trip within one of several regions.
+  package var nearTrip: Duration = .milliseconds(1)
+  /// The number of zones that the members name in turn, as they lie in regions; 0 for none.
+  package var zoneCount: Int
   package var lossPerMille: Int
   /// The steady writes of the whole cluster in a second.
   package var rate: Int
@@ -62,18 +65,36 @@ package struct OrdinaryCluster: Sendable, Hashable {
     broadcastRate = pick(0, 0, 0, draw(1, 31))
     pause = .milliseconds(pick(100, 500, 800, 950))
     trouble = ([nil, nil] + Trouble.allCases)[random.index(Trouble.allCases.count + 2)]
+    zoneCount = regionCount > 1 ? pick(0, regionCount, regionCount) : pick(0, 0, 0, 0, 2, 3)
+  }
+
+  /// Creates a cluster without faults, in which nearly all members write small values.
+  package init(seed: UInt64, size: Int, regionCount: Int, trip: Duration, rate: Int) {
+    (self.seed, self.size, self.trip, self.rate) = (seed, size, trip, rate)
+    (self.regionCount, zoneCount) = (regionCount, regionCount)
+    (writerCount, burstLength, valueSize) = (max(1, size - max(regionCount, size / 8)), 1, 8)
+    (jitterPercent, lossPerMille, broadcastRate, pause) = (0, 0, 0, .zero)
   }
 
   var healthyCount: Int { trouble == nil ? size : size - 1 }
 
   /// The time in which 19 of 20 writes must reach all healthy members.
-  package var delayLimit: Duration { (trip * 3 + .milliseconds(30)) * (lossPerMille > 0 ? 2 : 1) }
+  package var delayLimit: Duration { limit(for: trip) }
+  /// The same for the members in the writer's region, which is shorter only with zones.
+  package var nearDelayLimit: Duration {
+    limit(for: zoneCount > 0 && regionCount > 1 ? nearTrip : trip)
+  }
+
+  private func limit(for trip: Duration) -> Duration {
+    (trip * 3 + .milliseconds(30)) * (lossPerMille > 0 ? 2 : 1)
+  }
 
   /// The conditions in words.
   package var conditions: [String] {
     func tenths(_ count: Int) -> String { "\(count / 10).\(count % 10)" }
     let parts: [String?] = [
       "\(size) members", regionCount > 1 ? "\(regionCount) regions" : nil,
+      zoneCount > 0 ? "\(zoneCount) zones" : nil,
       "\(tenths(Int(trip / .microseconds(100)))) ms one way",
       jitterPercent > 0 ? "\(jitterPercent) % jitter" : nil,
       lossPerMille > 0 ? "\(tenths(lossPerMille)) % loss" : nil,

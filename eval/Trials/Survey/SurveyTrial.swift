@@ -18,7 +18,7 @@ package final class SurveyTrial {
     self.cluster = cluster
     simulation = Simulation(seed: cluster.seed, checking: .limits)
     random = Xoshiro256(seed: ~cluster.seed)
-    rare = WriteDelays(nodeCount: cluster.healthyCount)
+    rare = WriteDelays(nodeCount: cluster.healthyCount, regionCount: cluster.regionCount)
     steady = rare
   }
 
@@ -44,17 +44,47 @@ package final class SurveyTrial {
     }
     let end = simulation.now
     simulation.healAll()
+    func delay(isNear: Bool) -> Duration {
+      max(
+        rare.percentile95(isNear: isNear, now: end),
+        steady.percentile95(isNear: isNear, now: end)
+      )
+    }
     return SurveyReport(
       cluster: cluster,
-      delay: max(rare.percentile95(now: end), steady.percentile95(now: end)),
+      delay: delay(isNear: false),
+      nearDelay: delay(isNear: true),
       writeRate: (rare.count + steady.count) / seconds,
       packets: (after.packets - before.packets) / divisor,
       bytes: (after.bytes - before.bytes) / divisor,
+      crossingBytes: Double(after.crossing - before.crossing) / Double(divisor),
+      crossingChangeBytes: Double(after.changes - before.changes) / Double(divisor),
       detachmentCount: (0..<cluster.healthyCount).reduce(0) { sum, node in
         sum + simulation.read(node) { engine, _ in engine.node.outbox.metrics.detachments }
       },
       hasConverged: try simulation.runUntilConverged(deadline: end + .seconds(60)) != nil
     )
+  }
+
+  /// Cuts the last region off after a run, and watches the other members for up to a minute.
+  ///
+  /// - Returns: When all had declared that region down, and their reports about other members.
+  package func loseRegion() throws(Violation) -> (time: Duration?, wrongCount: Int) {
+    func isLost(_ node: Int) -> Bool { (node + 1).isMultiple(of: cluster.regionCount) }
+    let (lost, start) = (simulation.nodeIndices.filter(isLost), simulation.now)
+    var remaining = lost.count * (cluster.size - lost.count)
+    var result: (time: Duration?, wrongCount: Int) = (nil, 0)
+    simulation.eventHandler = { observed in
+      guard case .member(.down(let id)) = observed.event, !isLost(observed.node) else { return }
+      guard Int(id.name).map(isLost) == true else { return result.wrongCount += 1 }
+      remaining -= 1
+      if remaining == 0 { result.time = Duration(observed.time.since(start)) }
+    }
+    defer { simulation.eventHandler = nil }
+    simulation.isolate(lost)
+    _ = try simulation.run(deadline: start + .seconds(60)) { _, _ in result.time == nil }
+    try simulation.run(for: .seconds(5))
+    return result
   }
 
   private func latency(upTo trip: Duration) -> Latency {
@@ -63,11 +93,13 @@ package final class SurveyTrial {
 
   private func formCluster() throws(Violation) {
     simulation.eventLogLimit = 0
-    simulation.conditions.latency = latency(upTo: cluster.trip)
-    for node in 0..<cluster.size { simulation.add(name: "\(node)") }
-    for region in 0..<cluster.regionCount where cluster.regionCount > 1 {
-      let nodes = Array(stride(from: region, to: cluster.size, by: cluster.regionCount))
-      simulation.setLinks(among: nodes, LinkRule(latency: latency(upTo: .milliseconds(1))))
+    let nearTrip = cluster.regionCount > 1 ? cluster.nearTrip : cluster.trip
+    simulation.conditions.latency = latency(upTo: nearTrip)
+    simulation.regions = Regions(count: cluster.regionCount, latency: latency(upTo: cluster.trip))
+    for node in 0..<cluster.size {
+      var configuration = GossipConfiguration()
+      configuration.zone = Regions.zone(of: node, among: cluster.zoneCount)
+      simulation.add(name: "\(node)", configuration: configuration)
     }
     for node in 1..<cluster.size { simulation.join(node, to: 0) }
     try simulation.run(for: .seconds(2))
@@ -125,13 +157,15 @@ package final class SurveyTrial {
     value.overwrite(at: 0, delays.count, size: 3)
     // A refused write never arrives.
     let version = (try? simulation.update(writer, [.set(key: key, value: value)])) ?? .max
-    delays.recordWrite(of: key, version: version, at: simulation.now)
+    delays.recordWrite(of: key, by: writer, version: version, at: simulation.now)
   }
 
-  private func traffic() -> (packets: Int, bytes: Int) {
-    simulation.nodeIndices.reduce(into: (0, 0)) { sum, node in
+  private func traffic() -> (packets: Int, bytes: Int, crossing: Int, changes: Int) {
+    simulation.nodeIndices.reduce(into: (0, 0, 0, 0)) { sum, node in
       let sent = simulation.traffic(of: node)
       let messages = simulation.read(node) { engine, _ in engine.messageMetrics.packetsOut }
+      sum.crossing += sent.crossingBytes
+      sum.changes += sent.crossingChangeBytes
       sum.packets += sent.packetsOut - messages
       sum.bytes += sent.packetsOut * Traffic.headerSize + sent.packetBytesOut + sent.streamBytesOut
     }

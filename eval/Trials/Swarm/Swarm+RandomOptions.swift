@@ -38,6 +38,7 @@ extension Swarm {
     }
     options.configuration.fastDetection = middleboxRandom.chance(7, outOf: 8)
     options.configuration.sendsOverConnections = seed % 4 == 3
+    options.zones = ZonePlan(seed: seed)
     var loadRandom = Xoshiro256(seed: seed ^ 0x4C6F_6164_00)
     if options.nodeCount <= 40, loadRandom.chance(1, outOf: 3) {
       options.work.surgeSize = Int(loadRandom.logUniform(in: 3...20))

@@ -30,6 +30,7 @@ extension Swarm {
     /// The maximum number of distinct node names, including nodes that join during the run.
     package var nameLimit = 5
     package var configuration = GossipConfiguration()
+    package var zones: ZonePlan = ZonePlan()
     package var conditions = NetworkConditions()
     /// The maximum clock drift in either direction, in parts per million.
     package var drift: UInt64 = 0

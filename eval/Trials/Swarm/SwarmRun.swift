@@ -127,6 +127,7 @@ extension SwarmRun {
   mutating func start(_ name: String, generation: UInt64) -> Int {
     generations.append(generation)
     var configuration = options.configuration
+    configuration.zone = options.zones[generations.count]
     if generations.count.isMultiple(of: 2) {
       configuration.remoteStateLimit = GossipConfiguration().remoteStateLimit
     }

@@ -1,0 +1,38 @@
+/// Places the nodes in turn into regions, with a latency of its own between them.
+///
+/// A region is a fact of the network. A node knows of it only if it has a zone.
+package struct Regions: Sendable, Hashable {
+  package let count: Int
+  package let latency: Latency
+
+  package init(count: Int, latency: Latency) {
+    self.count = count
+    self.latency = latency
+  }
+
+  /// Returns the zone of a node, if the nodes belong in turn to `count` zones; nil for 0 zones.
+  package static func zone(of node: Int, among count: Int) -> String? {
+    count > 0 ? "zone-\(node % count)" : nil
+  }
+}
+
+extension Simulation {
+  @inline(__always)
+  private func crosses(from source: Int, to target: Int) -> Bool {
+    regions.map { source % $0.count != target % $0.count } == true
+  }
+
+  /// Returns the latency of a link that has no rule.
+  @inline(__always)
+  func latency(from source: Int, to target: Int) -> Latency {
+    (crosses(from: source, to: target) ? regions?.latency : nil) ?? conditions.latency
+  }
+
+  /// Counts bytes if they leave their region.
+  @inline(__always)
+  func countCrossing(_ size: Int, isChange: Bool, from source: Int, to target: Int) {
+    guard crosses(from: source, to: target) else { return }
+    nodes[source].traffic.crossingBytes += size
+    if isChange { nodes[source].traffic.crossingChangeBytes += size }
+  }
+}

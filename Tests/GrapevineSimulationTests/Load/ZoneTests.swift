@@ -1,0 +1,131 @@
+import TestSupport
+import GrapevineTrials
+import GrapevineCore
+import GrapevineSimulation
+import Testing
+
+/// Tests clusters in three regions that are 80 ms apart.
+@Suite(.computing) struct ZoneTests {
+  private func formed(
+    size: Int,
+    configuration: GossipConfiguration = .lan,
+    zone: (Int) -> String? = { Regions.zone(of: $0, among: 3) }
+  ) throws -> Simulation {
+    let simulation = Simulation(seed: 1, checking: .limits)
+    simulation.regions = Regions(count: 3, latency: .fixed(.milliseconds(80)))
+    simulation.checksFalsePositives = true
+    for node in 0..<size {
+      var configuration = configuration
+      configuration.zone = zone(node)
+      simulation.add(name: "\(node)", configuration: configuration)
+      if node > 0 { simulation.join(node, to: 0) }
+    }
+    try simulation.run(for: .seconds(8))
+    return simulation
+  }
+
+  @Test(arguments: [(500, 4), (5_000, 4), (50_000, 12)])
+  func `a change crosses only a few times`(size: Int, copyLimit: Int) throws {
+    let simulation = try formed(size: 36)
+    let before = simulation.crossedBytes
+    let version = try simulation.set(0, "key", String(repeating: "x", count: size))
+    try simulation.run(for: .seconds(2))
+    #expect(simulation.lacking(version, of: 0).isEmpty)
+    #expect(2 * size...copyLimit * size * 3 / 2 ~= simulation.crossedBytes - before)
+  }
+
+  @Test func `a flood of broadcasts enters each zone once`() throws {
+    let simulation = try formed(size: 18)
+    let before = simulation.crossedBytes
+    var deliveryCount: Int = 0
+    simulation.eventHandler = { if case .message(.broadcast) = $0.event { deliveryCount += 1 } }
+    for _ in 0..<100 {
+      try simulation.mutate(0) {
+        try $0.broadcast(Array(repeating: 0, count: 10_000), on: "t", now: $1)
+      }
+    }
+    try simulation.run(for: .seconds(8))
+    #expect(deliveryCount == 18 * 100)
+    #expect(simulation.crossedBytes - before < 3_000_000)
+  }
+
+  @Test(arguments: [6, 12], [8, 3_000])
+  func `no single member is needed for a change`(size: Int, valueSize: Int) throws {
+    let simulation = try formed(size: size)
+    for paused in 1..<size {
+      simulation.pause(paused)
+      let version = try simulation.set(0, "\(paused)", String(repeating: "x", count: valueSize))
+      try simulation.run(for: .milliseconds(110))
+      #expect(simulation.lacking(version, of: 0) == [paused])
+      simulation.resume(paused)
+      try simulation.run(for: .milliseconds(500))
+    }
+  }
+
+  @Test func `a zone that has lost both copies gets a hint`() throws {
+    let simulation = try formed(size: 12)
+    let cut = simulation.partitionOneWay(from: [0], to: [1, 4, 7, 10])
+    let version = try simulation.set(0, "key", "value")
+    simulation.heal(cut)
+    try simulation.run(for: .milliseconds(150))
+    #expect(simulation.lacking(version, of: 0) == [1, 4, 7, 10])
+    try simulation.run(for: .milliseconds(350))
+    #expect(simulation.lacking(version, of: 0).isEmpty)
+  }
+
+  @Test(arguments: [ZoneIndex.limit, ZoneIndex.limit + 1])
+  func `a node ignores too many zones`(count: Int) throws {
+    let simulation = try formed(size: count) { "zone-\($0)" }
+    let before = simulation.traffic(of: 0).packetsOut
+    let version = try simulation.set(0, "key", "value")
+    #expect((simulation.traffic(of: 0).packetsOut - before <= count) == (count > ZoneIndex.limit))
+    try simulation.run(for: .milliseconds(81))
+    #expect(simulation.lacking(version, of: 0).isEmpty)
+  }
+
+  @Test(.slow) func `members without a zone keep up with a busy cluster`() throws {
+    let simulation = try formed(size: 36) { $0 < 12 ? nil : Regions.zone(of: $0, among: 3) }
+    for step in 0..<720 {
+      try simulation.set(step % 36, "key", "\(step)")
+      try simulation.run(for: .seconds(1) / 640)
+    }
+    try simulation.requireConvergence(within: .milliseconds(270))
+  }
+
+  @Test(.slow, arguments: [0, 640])
+  func `zones keep writes near, and the loss of one is known in seconds`(rate: Int) throws {
+    var cluster = OrdinaryCluster(
+      seed: 1,
+      size: 64,
+      regionCount: 3,
+      trip: .milliseconds(80),
+      rate: rate
+    )
+    let trial = SurveyTrial(cluster)
+    let report = try trial.run()
+    #expect(report.nearDelay <= .milliseconds(35) && report.delay <= .milliseconds(200))
+    let loss = try trial.loseRegion()
+    #expect(try #require(loss.time) < .seconds(8))
+    #expect(loss.wrongCount == 0)
+    cluster.zoneCount = 0
+    #expect(try SurveyTrial(cluster).run().crossingChangeBytes > 5 * report.crossingChangeBytes)
+  }
+
+  @Test(.slow) func `distant zones with packet loss declare nobody down`() throws {
+    let simulation = try formed(size: 12, configuration: .wan)
+    simulation.regions = Regions(count: 3, latency: .fixed(.milliseconds(600)))
+    simulation.conditions.loss = .percent(2)
+    try simulation.run(for: .seconds(Scale.pick(600, usual: 86_400, full: 86_400)))
+    #expect(simulation.networkCounters.lost > 0 && simulation.sum(\.verdictsOut) == 0)
+  }
+}
+
+extension Simulation {
+  fileprivate var crossedBytes: Int {
+    nodeIndices.reduce(0) { $0 + traffic(of: $1).crossingChangeBytes }
+  }
+
+  fileprivate func lacking(_ version: Version, of writer: Int) -> [Int] {
+    nodeIndices.filter { engine(at: $0).version(of: "\(writer)") != version }
+  }
+}
