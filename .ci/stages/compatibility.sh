@@ -44,8 +44,10 @@ its_nodes_work_with_ours() {
   LOCKS=$(mktemp -dp "$results") \
     timeout 600 Tests/Consumer/workers.sh "$old/Worker" "$consumers/Worker"
   timeout 300 Tests/Consumer/mixed-cluster.sh "$old/Members" "$consumers/Members"
-  in_own_network timeout 120 bash -c '"$0" old "$2" seed & sleep 1; "$1" new "$2" && wait $!' \
-    "$old/Writers" .build-static/release/Writers "$(mktemp -dp "$results")"
+  for zones in '' zones; do
+    in_own_network timeout 120 bash -c '"$0" old "$2" seed & sleep 1; "$1" new "$2" $3 && wait $!' \
+      "$old/Writers" .build-static/release/Writers "$(mktemp -dp "$results")" "$zones"
+  done
   if [[ $version == 0.1.0 ]]; then
     # It has no messages, but must forward them.
     timeout 300 "$old/Bystanders" | timeout 300 "$consumers/Messengers"

@@ -21,7 +21,7 @@ jobs:
           - name: slow tests
             stages: slow hostile workers compatibility workflow
           - name: optimized programs
-            stages: congestion loopback peers shell leaders browser bench explore
+            stages: congestion loopback peers shell leaders zones browser bench explore
           - name: mutations and sanitizers
             stages: engine mutations fuzz asan tsan
           - name: traits

@@ -5,6 +5,7 @@ import PackageDescription
 // repository, and against each earlier release, whose folder it names in GRAPEVINE.
 let programs = [
   "Bystanders", "Correspondent", "Fenced", "Flooder", "Members", "Messengers", "Worker", "Writers",
+  "Zoned",
 ]
 let files = programs.map { $0.lowercased() + ".swift" }
 
@@ -21,7 +22,8 @@ let package = Package(
       path: ".",
       exclude: files.filter { $0 != file },
       sources: [file],
-      swiftSettings: Context.environment["TRACED"] == nil ? [] : [.define("TRACED")]
+      swiftSettings: (Context.environment["TRACED"] == nil ? [] : [.define("TRACED")])
+        + (Context.environment["GRAPEVINE"] == nil ? [.define("CURRENT")] : [])
     )
   }
 )

@@ -1,0 +1,11 @@
+# Catches a sharded service that stops answering when a zone of real processes is cut off.
+source .ci/lib/builds.sh
+
+needs_namespaces
+needs python3 python3
+needs nft nftables
+once build_release
+once build_optimized Zoned
+in_real_time
+
+bounded python3 -B Tests/Operators/Leaders/zones.py .build-static/release/Zoned "$grapevine_program"
