@@ -62,6 +62,21 @@ import Testing
     }
   }
 
+  @Test func `without UDP, broadcasts go around a cut between two zones`() throws {
+    var configuration = GossipConfiguration()
+    configuration.sendsOverConnections = true
+    let simulation = try formed(size: 18, configuration: configuration)
+    let sides = (0..<2).map { Array(stride(from: $0, to: 18, by: 3)) }
+    var deliveryCount: Int = 0
+    simulation.eventHandler = { if case .message(.broadcast) = $0.event { deliveryCount += 1 } }
+    simulation.partition(sides[0], from: sides[1])
+    for sender in sides.joined() {
+      try simulation.mutate(sender) { try $0.broadcast([1], on: "t", now: $1) }
+    }
+    try simulation.run(for: .seconds(15))
+    #expect(deliveryCount == 12 * 18)
+  }
+
   @Test func `a zone that has lost both copies gets a hint`() throws {
     let simulation = try formed(size: 12)
     let cut = simulation.partitionOneWay(from: [0], to: [1, 4, 7, 10])

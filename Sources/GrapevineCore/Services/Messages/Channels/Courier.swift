@@ -115,7 +115,13 @@ extension Courier {
     let silentRounds = paths.recordPoll(clock, to: key) ?? 0
     var routes: [Route] = indirectRoutes[key].map { [$0] } ?? []
     if silentRounds >= 4 {
-      let relays = node.randomLiveMembers(node.configuration.relayCount)
+      // A member that is silent for so long hasn't crashed, and all contacts may be cut off too.
+      let limit = Connections.stallLimit * node.interval
+      let isStalled = node.prefersContacts && paths[key].silenceDuration(at: node.clock) >= limit
+      let count = node.configuration.relayCount
+      let relays =
+        isStalled
+        ? (0..<count).compactMap { _ in node.anyLiveMember() } : node.randomLiveMembers(count)
       routes += relays.map(node.members.key(inSlot:)).filter { $0 != key }.map { .relay($0) }
     }
     if silentRounds >= 4, paths[key].silenceDuration(at: node.clock) >= 15 * paths.pollInterval {
