@@ -49,7 +49,7 @@ struct ValueLists: Sendable {
 
   private func line(for item: LiveView<[UInt8]>.Item) -> String {
     guard isJSON else { return ByteText.formatted(item.value) }
-    let fields: JSON = ["member": item.member.name, "key": key]
+    let fields: JSON = ["member": item.member.name, "key": key, "zone": item.zone]
     return fields.adding(item.value.fields).printableLine
   }
 }

@@ -82,7 +82,8 @@ extension Help {
     let call = name + (scenario.alias.map { "|\($0)" } ?? "")
     let options = Options.table.filter { $0.scenarios.contains(scenario) }.map {
       let defaultText = $0.defaultText(Options(scenario: scenario))
-      return ($0.usage, "\($0.help(for: [scenario]))\(networkHint($0)) Default: \(defaultText).")
+      let hint = Scenario.withNetwork.contains(scenario) ? networkHint($0) : ""
+      return ($0.usage, "\($0.help(for: [scenario]))\(hint) Default: \(defaultText).")
     }
     let operand = scenario.operand.map { " [\($0)]" } ?? ""
     return usageHeader(name, scenario.outline.summary, call + operand)

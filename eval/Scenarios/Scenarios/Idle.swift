@@ -39,6 +39,7 @@ final class Idle: Experiment {
       "false_down": cluster.downReports.count,
       "scraped_bytes_per_node_per_s": scraped.map { $0.wireBytes * scale },
       "peak_packets_per_s": cluster.packetPeak(of: nodes),
+      "crossing_bytes_per_node_per_s": options.zoneCount > 0 ? traffic.crossingBytes * scale : nil,
     ])
     if isReal { try measureConnections() }
     let counts = [usage?.kernel, scraped].map { count in count.map { ($0 * scale).figures } }
@@ -70,6 +71,7 @@ final class Idle: Experiment {
 
   private static let columns = [
     Column("bytes sent per second, with headers", "bytes_per_node_per_s", digits: 1),
+    Column("  to other zones", "crossing_bytes_per_node_per_s", digits: 1),
     Column("packets sent per second", "packets_per_node_per_s", digits: 2),
     Column("bytes sent over streams per second", "stream_bytes_per_node_per_s", digits: 1),
     Column("  as the kernel counted, bytes", "kernel.bytes_per_node_per_s", digits: 1),
