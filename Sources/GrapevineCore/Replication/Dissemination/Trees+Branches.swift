@@ -5,10 +5,17 @@
 // and log(N) hops, where the base of the logarithm is the fanout.
 extension Trees {
   package struct Branch: Hashable, Sendable {
-    package var slot: Int
     package var arc: Arc
+    /// The slot in 32 bits, so that it shares a word with `isLocal`.
+    private let shortSlot: UInt32
     /// Whether the receiver forwards only within its zone.
-    package var isLocal: Bool = false
+    let isLocal: Bool
+
+    init(slot: Int, arc: Arc, isLocal: Bool = false) {
+      (self.arc, shortSlot, self.isLocal) = (arc, UInt32(slot), isLocal)
+    }
+
+    package var slot: Int { Int(shortSlot) }
 
     func header(hops: UInt8) -> PushHeader { PushHeader(hops: hops, arc: arc, isLocal: isLocal) }
   }
@@ -110,7 +117,7 @@ extension Trees {
       for part in 1...count {
         let end = slots.startIndex + slots.count * part / count
         let upper = part == count ? arc.upper : table.key(inSlot: slots[end]).previous
-        let chosen = chooseReceiver(slots[start..<end], &random)
+        let chosen = chooseReceiver(at: start..<end, of: slots, &random)
         add(chosen, Arc(lower: lower, upper: upper))
         start = end
         lower = upper.next
@@ -160,24 +167,31 @@ extension Trees {
       !table.isSuspected(slot) && !avoided.contains(slot)
     }
 
+    /// Chooses a member of a part; it takes indices, because a slice would copy the table.
     private func chooseReceiver<Slots: RandomAccessCollection<Int>>(
-      _ slots: Slots,
+      at part: Range<Int>,
+      of slots: Slots,
       _ random: inout Xoshiro256
     ) -> Int where Slots.Index == Int {
-      let start = slots.startIndex + random.index(slots.count)
+      let start = part.lowerBound + random.index(part.count)
       var chosen = slots[start]
       if let lossAt {
-        let heard = slots.filter { table.heardAt($0) >= lossAt }
+        let heard = slots[part].filter { table.heardAt($0) >= lossAt }
         return heard.isEmpty ? chosen : heard[random.index(heard.count)]
       }
-      if let lane, slots.count > 1 {
-        let candidates = [slots[start...], slots[..<start]].joined()
-        return candidates.first { canForward($0) && lane.contains($0, of: circle, in: table) }
-          ?? candidates.first(where: canForward) ?? chosen
+      if let lane, part.count > 1 {
+        var fallback: Int?
+        for index in start..<start + part.count {
+          let slot = slots[index < part.upperBound ? index : index - part.count]
+          guard canForward(slot) else { continue }
+          if lane.contains(slot, of: circle, in: table) { return slot }
+          fallback = fallback ?? slot
+        }
+        return fallback ?? chosen
       }
       var attempts = 0
-      while slots.count > 1, attempts < 4, !canForward(chosen) {
-        chosen = slots[slots.startIndex + random.index(slots.count)]
+      while part.count > 1, attempts < 4, !canForward(chosen) {
+        chosen = slots[part.lowerBound + random.index(part.count)]
         attempts += 1
       }
       return chosen
