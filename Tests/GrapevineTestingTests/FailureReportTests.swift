@@ -12,10 +12,18 @@ import Testing
   @Test func `Each failed handler is counted, and one of each topic is logged`() async throws {
     try await withTestCluster(size: 1, configure: warnings.configure) { cluster in
       let (node, count) = (cluster.nodes[0], FailureLog.recordLimit + 1)
-      for number in [0, 0] + (0..<count) {
-        let question = ClusterQuestion<Int, Int>("topic-\(number)")
-        try node.answer(question) { _, _ in throw JoinFailure.busy }
-        _ = try? await node.ask(question, 1, to: node.name, timeout: testTimeout)
+      let question = ClusterQuestion<Int, Int>("topic-0")
+      try node.answer(question) { _, _ in throw JoinFailure.busy }
+      for _ in 0..<2 { _ = try? await node.ask(question, 1, to: node.name, timeout: testTimeout) }
+      // So many real calls can outlast the minute for which the limit holds.
+      for number in 0..<count {
+        node.hub.failures.record(
+          \.failedHandlers,
+          of: "topic-\(number)",
+          .warning,
+          "a handler failed",
+          [:]
+        )
       }
       node.log.write(.warning, "the end", [:])
       try await cluster.until(timeout: testTimeout) { warnings.count(of: "the end") == 1 }
