@@ -83,7 +83,7 @@ public struct Multiprobe<Peer: ShardPeer>: Sharder {
     placement.peers(for: operation).count
   }
 
-  /// A hash of the algorithm and of every peer property that affects placement.
+  /// A hash of the algorithm and of every peer property that affects placement, except zones.
   ///
   /// Two sharders with equal fingerprints place every key identically, except with a probability of
   /// 2⁻⁶⁴. Send the fingerprint with a request to detect that two nodes see different members.

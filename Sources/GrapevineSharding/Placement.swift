@@ -185,7 +185,7 @@ extension Placement {
     return readTable.memorySize + (isShared ? 0 : writeTable.memorySize)
   }
 
-  /// Hashes the algorithm's ID and each peer's name, state, normalized weight and zone.
+  /// Hashes the algorithm's ID and each peer's name, state and normalized weight.
   func fingerprint(algorithm: UInt64) -> UInt64 {
     let weights = readers.map { Roster.clamped(weight: $0.weight) }
     var stream = XXH64.Stream(seed: algorithm)
@@ -195,10 +195,6 @@ extension Placement {
       stream.append(contentsOf: name)
       stream.append(peer.state.rawValue)
       stream.append(littleEndian: UInt64(share))
-      guard let zone = peer.zone?.utf8 else { continue }
-      // No name has such a length, so the zone can't pass for the next peer.
-      stream.append(littleEndian: ~UInt64(zone.count))
-      stream.append(contentsOf: zone)
     }
     return stream.value
   }

@@ -49,7 +49,7 @@ public protocol Sharder<Peer>: Sendable {
   /// Returns how many peers are eligible for `operation`.
   func eligibleCount(for operation: ShardOperation) -> Int
 
-  /// A hash of the algorithm and of every peer property that affects placement.
+  /// A hash of the algorithm and of every peer property that affects placement, except zones.
   ///
   /// Two sharders with equal fingerprints place every key identically, except with a probability of
   /// 2⁻⁶⁴. Send the fingerprint with a request to detect that two nodes see different members.

@@ -36,12 +36,10 @@ struct ZoneTests {
   }
 
   @Test(arguments: Algorithm.allCases)
-  func `zones change only the fingerprint, and the lookups that ask for them`(algorithm: Algorithm)
-    throws
-  {
+  func `zones change only the lookups that ask for them`(algorithm: Algorithm) throws {
     let plain = try algorithm.sharder(TestPeer.numbered(6))
     let zoned = try algorithm.sharder(Self.peers(in: ["a", "a", "b", "b", "c", "c"]))
-    #expect(plain.fingerprint != zoned.fingerprint)
+    #expect(plain.fingerprint == zoned.fingerprint)
     for key in numberedKeys(50) {
       #expect(try zoned.names(key, 3) == plain.names(key, 3))
       #expect(try plain.spread(key, 3).map(\.name) == plain.names(key, 3))
@@ -62,6 +60,40 @@ struct ZoneTests {
       try sharder.spread(key, 4, .readWrite)
     }
     #expect(throws: ShardingError.negativeCount(-1)) { try sharder.spread(key, -1) }
+  }
+
+  @Test func `a user's own sharder spreads its owners too`() throws {
+    var sharder = ListSharder(peers: Self.peers(in: ["a", "a", "b", "c"]))
+    sharder.peers[3].state = .terminating
+    #expect(try sharder.spread(ShardKey("key"), 3).map(\.zone) == ["a", "b", "c"])
+    #expect(try sharder.spread(ShardKey("key"), 3, .readWrite).map(\.zone) == ["a", "b", "a"])
+  }
+}
+
+/// A sharder that knows nothing of zones, and gives every key to its first peers.
+private struct ListSharder: Sharder {
+  var peers: [TestPeer]
+  let memorySize: Int = 0
+  let fingerprint: UInt64 = 0
+
+  mutating func replacePeers(with peers: some Sequence<TestPeer>) { self.peers = Array(peers) }
+
+  func owner(of key: ShardKey, for operation: ShardOperation) -> TestPeer {
+    eligible(for: operation)[0]
+  }
+
+  func owners(of key: ShardKey, count: Int, for operation: ShardOperation) -> [TestPeer] {
+    Array(eligible(for: operation).prefix(count))
+  }
+
+  func forEachOwner(of key: ShardKey, for operation: ShardOperation, _ body: (TestPeer) -> Bool) {
+    _ = eligible(for: operation).allSatisfy(body)
+  }
+
+  func eligibleCount(for operation: ShardOperation) -> Int { eligible(for: operation).count }
+
+  private func eligible(for operation: ShardOperation) -> [TestPeer] {
+    peers.filter { operation == .read || $0.state == .participant }
   }
 }
 

@@ -96,7 +96,7 @@ public final class PeerSharder<Algorithm: Sharder>: Sendable where Algorithm.Pee
 
   /// A hash of everything that placement depends on.
   ///
-  /// Nodes with the same fingerprint place every key on the same peers.
+  /// Nodes with the same fingerprint place every key on the same peers. It doesn't cover zones.
   ///
   /// - Complexity: O(number of peers).
   public var fingerprint: UInt64 { current.fingerprint }
