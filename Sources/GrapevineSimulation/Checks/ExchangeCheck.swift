@@ -2,9 +2,9 @@ import GrapevineCore
 
 /// Checks that one input causes no more packets of each kind than the protocol needs.
 ///
-/// It trusts the engine's counts of pushes, observed members, suspected members, replication
-/// waits and lock packets. It also trusts the engine to say whether an address belongs to a
-/// member.
+/// It trusts the engine's counts of pushes, observed members, suspected members, zones,
+/// replication waits and lock packets. It also trusts the engine to say whether an address belongs
+/// to a member.
 package final class ExchangeCheck: Check {
   package override class var name: String { "exchanges" }
   package override class var guarantee: String {
@@ -22,15 +22,14 @@ package final class ExchangeCheck: Check {
   /// The members that joined during the last input.
   private var newMembers: [MemberKey] = []
   private var states = PerNode<State>()
-  /// The zones of all processes so far.
-  private var zones: Set<String?> = []
 
   private struct State {
     var limits: PacketLimits
     var pushCount = 0
     var observedCount = 0
     var takeoverCount = 0
-    var statusPushes: (start: Instant, count: Int) = (.zero, 0)
+    var zones: (named: Int, unnamed: Int) = (1, 0)
+    var statusPushes: (start: Instant, count: Int, limit: Int) = (.zero, 0, 0)
     var linkPingAllowedAt: Instant = .zero
   }
 
@@ -50,7 +49,6 @@ package final class ExchangeCheck: Check {
   override func didStart(_ node: Int) {
     let configuration = simulation.nodes[node].configuration
     states.reset(node, State(limits: PacketLimits(configuration)))
-    zones.insert(configuration.zone)
   }
 
   override func didSend(_ packet: [UInt8], from node: Int, to target: Endpoint) {
@@ -74,6 +72,7 @@ package final class ExchangeCheck: Check {
 
   override func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
     let newPushCount = engine.node.outbox.metrics.pushesOut - states[node].pushCount
+    let zones = engine.node.zoneCounts
     if !packets.isEmpty {
       let load = Load(
         newPushCount: newPushCount,
@@ -84,11 +83,8 @@ package final class ExchangeCheck: Check {
         lockPacketLimit: engine.lockPacketLimit,
         takeoverCount: max(states[node].takeoverCount, engine.takeoverCount)
       )
-      if engine.configuration.zone != nil {
-        states[node].limits.otherZoneCount = zones.count - (zones.contains(nil) ? 2 : 1)
-        // A member counts as having no zone until its first entry has arrived.
-        states[node].limits.circleCount = 2
-      }
+      states[node].limits.otherZoneCount = max(states[node].zones.named, zones.named) - 1
+      states[node].limits.circleCount = 1 + max(states[node].zones.unnamed, zones.unnamed)
       verifyRoles(input, states[node].limits, load, at: node)
       verify(input, states[node].limits, load, at: node)
       if packets.count > 1, case .datagram(_, let size, let source) = input {
@@ -99,6 +95,7 @@ package final class ExchangeCheck: Check {
       for role in roleCounts.indices { roleCounts[role] = 0 }
     }
     if !newMembers.isEmpty { newMembers.removeAll(keepingCapacity: true) }
+    states[node].zones = zones
     states[node].pushCount += newPushCount
     states[node].observedCount = engine.observedCount
     states[node].takeoverCount = engine.takeoverCount
@@ -108,12 +105,16 @@ package final class ExchangeCheck: Check {
     let now = simulation.clockReading(of: node)
     // The shortest interval is nine tenths of the setting, so this time touches at most two.
     if now.since(states[node].statusPushes.start) >= limits.interval.tenth * 9 {
-      states[node].statusPushes = (now, 0)
+      states[node].statusPushes = (now, 0, 0)
     }
     states[node].statusPushes.count += roleCounts[PacketRole.statusPush.rawValue]
     for role in PacketRole.allCases {
-      let count = role == .statusPush ? states[node].statusPushes.count : roleCounts[role.rawValue]
-      let limit = limits.limit(of: role, after: input, load)
+      var (count, limit) = (roleCounts[role.rawValue], limits.limit(of: role, after: input, load))
+      if role == .statusPush {
+        // Earlier pushes may have gone to zones that are lost by now.
+        states[node].statusPushes.limit = max(states[node].statusPushes.limit, limit)
+        (_, count, limit) = states[node].statusPushes
+      }
       let unit = role == .sharedPush ? "bytes" : "packets"
       if count > limit { fail(node, "sent \(count) \(unit) as \(role): \(limit) are allowed") }
     }
@@ -214,7 +215,8 @@ extension ExchangeCheck {
     func limit(of role: PacketRole, after input: Input, _ load: Load) -> Int {
       switch (role, input) {
       case (.statusPush, _): 2 * pushLimit * push
-      case (.sharedPush, .datagram(.push, _, _)): (load.newPushCount + 1) * sharedPush
+      case (.sharedPush, .datagram(.push, _, _)):
+        load.newPushCount * sharedPush + fanout * packetSize
       case (.sharedPush, _): load.newPushCount * sharedPush
       case (.piece, .datagram(.digest, _, _)): PullRequest.windowLimit
       case (.pull, .datagram), (.pull, .deadline): LinkMonitor.neighborLimit

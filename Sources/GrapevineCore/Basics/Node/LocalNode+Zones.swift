@@ -20,6 +20,12 @@ extension LocalNode {
     usesZones ? members.zones?.circles.filter { !$0.isZoneless } ?? [] : []
   }
 
+  /// The numbers of zones with and without a name; one named zone unless this node ``usesZones``.
+  package var zoneCounts: (named: Int, unnamed: Int) {
+    guard usesZones, let circles = members.zones?.circles else { return (1, 0) }
+    return circles[0].isZoneless ? (circles.count - 1, 1) : (circles.count, 0)
+  }
+
   /// Returns whether a member is in this node's zone, in a cluster with other zones.
   @inline(__always)
   func isNear(_ member: MemberKey) -> Bool {
