@@ -78,5 +78,5 @@ import Testing
   }
 
   /// An announcement with the majority flag, and without locks.
-  private static let voter: [UInt8] = [5] + Array(repeating: 0, count: 10)
+  static let voter: [UInt8] = [5] + Array(repeating: 0, count: 10)
 }

@@ -88,6 +88,28 @@ import Testing
     #expect(simulation.lacking(version, of: 0).isEmpty)
   }
 
+  @Test(arguments: [("abc", 3, 0, 0), ("aba", 3, 3, 3), ("aba", 5, 0, 3), ("aaa", 5, 3, 3)])
+  func `a majority in one zone gets a warning once no missing voter is expected to mend it`(
+    zones: String,
+    size: Int,
+    earlyCount: Int,
+    finalCount: Int
+  ) throws {
+    let simulation = try formed(size: 3) { String(Array(zones)[$0]) }
+    let (scope, terms) = (LockScope(prefix: "test"), RingTerms(majorityOf: size))
+    var warningCount: Int = 0
+    simulation.eventHandler = { if case .detail(.crowdedZone) = $0.event { warningCount += 1 } }
+    for node in 0..<3 {
+      try simulation.mutate(node) {
+        try $0.joinRing(scope, terms, announcing: FairnessTests.voter, now: $1)
+      }
+    }
+    try simulation.run(for: .seconds(55))
+    #expect(warningCount == earlyCount)
+    try simulation.run(for: .seconds(65))
+    #expect(warningCount == finalCount)
+  }
+
   @Test(arguments: [ZoneIndex.limit, ZoneIndex.limit + 1])
   func `a node ignores too many zones`(count: Int) throws {
     let simulation = try formed(size: count) { "zone-\($0)" }

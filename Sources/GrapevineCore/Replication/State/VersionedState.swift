@@ -30,7 +30,7 @@ package struct VersionedState: Sendable {
   /// The version of the median tombstone, or nil if there are no tombstones.
   package var medianTombstone: Version? { content.medianTombstone }
   /// The member's zone, as ``readZone()`` has found it.
-  var zone: String? { content.zone }
+  package var zone: String? { content.zone }
   var log: EntryLog { content.log }
 
   /// The memory in use, in bytes.

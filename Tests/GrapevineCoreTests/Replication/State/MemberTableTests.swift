@@ -13,6 +13,21 @@ import Testing
     }
   }
 
+  @Test(arguments: [
+    ([[ReservedKeys.zone, "a"], [ReservedKeys.zone, "b"]], "a"),
+    ([[ReservedKeys.zone, "a\u{1b}"], [ReservedKeys.zone, "b"]], nil),
+    ([["key", "a"], [ReservedKeys.zone, "b"]], nil),
+  ])
+  func `only a valid first entry gives a member its zone`(entries: [[String]], zone: String?) {
+    var table = MemberTable(hash: Samples.hash)
+    table.insert(Samples.record())
+    let slot = table.count - 1
+    for entry in entries {
+      _ = table.update(slot) { $0.state.set(key: entry[0], value: Array(entry[1].utf8)) }
+      #expect(table.update(slot) { $0.state.zone } == zone)
+    }
+  }
+
   private static func compare(seed: UInt64) -> String? {
     var random = Xoshiro256(seed: seed)
     var table = MemberTable(hash: Samples.hash)
