@@ -10,6 +10,8 @@
     private struct State {
       var connection: Connection?
       var urlIndex = 0
+      /// How often the client has gone through all URLs.
+      var turn: Int = 0
       var nextAttempt = ContinuousClock.now
       /// The latest failure of each endpoint since the last success, by its index.
       var failures: [Int: EtcdError] = [:]
@@ -120,6 +122,7 @@
           if let connection = state.connection { return connection }
           let connection = try Connection(
             to: urls[state.urlIndex],
+            turn: state.turn,
             configuration,
             throttle: loginThrottle
           )
@@ -139,6 +142,7 @@
       let index: Int? = state.withLock { state in
         guard state.connection === connection else { return nil }
         defer { state.urlIndex = (state.urlIndex + 1) % urls.count }
+        if state.urlIndex == urls.count - 1 { state.turn += 1 }
         state.connection = nil
         state.nextAttempt = .now + Self.retryDelay
         return state.urlIndex

@@ -22,13 +22,19 @@
     private let login = Locked<Login?>(nil)
     private let loginThrottle: LoginThrottle
 
-    init(to url: ClientURL, _ configuration: EtcdLockStore.Configuration, throttle: LoginThrottle)
+    /// Connects to a URL; `turn` chooses among the addresses of a host name.
+    init(
+      to url: ClientURL,
+      turn: Int,
+      _ configuration: EtcdLockStore.Configuration,
+      throttle: LoginThrottle
+    )
       throws(EtcdError)
     {
       self.url = url
       loginThrottle = throttle
       self.configuration = configuration
-      client = GRPCClient(transport: try Self.makeTransport(to: url, configuration))
+      client = GRPCClient(transport: try Self.makeTransport(to: url, turn: turn, configuration))
       runner = Task { [client] in try await client.runConnections() }
     }
 
@@ -181,6 +187,7 @@
   extension Connection {
     private static func makeTransport(
       to url: ClientURL,
+      turn: Int,
       _ configuration: EtcdLockStore.Configuration
     ) throws(EtcdError) -> Transport {
       let target: any ResolvableTarget =
@@ -201,10 +208,13 @@
         tls.privateKey = .file(path: key, format: .pem)
         files += [certificate, key]
       }
+      var resolvers = NameResolverRegistry.defaults
+      resolvers.registerFactory(RotatingResolver(turn: turn))
       do {
         return try Transport(
           target: target,
-          transportSecurity: url.usesTLS ? .tls(tls) : .plaintext
+          transportSecurity: url.usesTLS ? .tls(tls) : .plaintext,
+          resolverRegistry: resolvers
         )
       } catch {
         throw EtcdError(

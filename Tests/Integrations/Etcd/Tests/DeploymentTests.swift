@@ -1,3 +1,4 @@
+import Foundation
 import Grapevine
 import GrapevineEtcd
 import Synchronization
@@ -40,6 +41,35 @@ import Testing
       #expect(count == warningCount)
     }
     withExtendedLifetime(etcd) {}
+  }
+
+  @Test func `A store leaves a hung member when one name stands for all`() async throws {
+    let (members, folder, host) = (try await Etcd.cluster(), try Folder(), Etcd.randomHost())
+    try members.map { "\($0.host) etcd.test\n" }.joined()
+      .write(toFile: folder["hosts"], atomically: true, encoding: .utf8)
+    let worker = try await Child([
+      "env", "RESOLV_MULTI=on", "DEFAULT_TIMES=1", "unshare", "--map-root-user", "--mount", "sh",
+      "-c", #"mount --bind "$0" /etc/hosts && exec "$@""#, folder["hosts"],
+      Bundle.main.bundleURL.appending(path: "Worker").path, host, host, "key",
+      "etcd.test:\(members[0].port)",
+    ])
+    func epochs() -> [Substring?] {
+      worker.output.split(separator: "\n").filter { $0.hasPrefix("holds") }
+        .map { $0.split(separator: " ").last }
+    }
+    try await eventually("the worker has the lock") { !epochs().isEmpty }
+    for member in members {
+      member.pause()
+      try await Task.sleep(
+        for: EtcdLockStore.Configuration(endpoints: [], prefix: "").leaseDuration
+      )
+      let count = epochs().count
+      try await eventually("the worker still has the lock") { epochs().count > count }
+      member.resume()
+      try await Task.sleep(for: .seconds(3))
+    }
+    #expect(Set(epochs()).count == 1 && worker.output.contains("etcd endpoint failed"))
+    withExtendedLifetime(folder) {}
   }
 
   @Test func `Endpoints can be written as for etcdctl`() async throws {

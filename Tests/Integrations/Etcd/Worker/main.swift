@@ -19,6 +19,7 @@ func report(_ line: String) { write(STDOUT_FILENO, line + "\n", line.utf8.count 
 func makeStore(_ endpoints: [String]) async throws -> EtcdLockStore? {
   guard !endpoints.isEmpty else { return nil }
   var configuration = EtcdLockStore.Configuration(endpoints: endpoints, prefix: "locks")
+  guard getenv("DEFAULT_TIMES") == nil else { return try await EtcdLockStore(configuration) }
   configuration.leaseDuration = .seconds(4)
   configuration.lossMargin = .milliseconds(500)
   configuration.requestTimeout = .milliseconds(1_750)
