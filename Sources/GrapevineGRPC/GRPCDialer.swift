@@ -68,10 +68,20 @@
 
     /// Carries the stream in one call, and connects to `address` first if necessary.
     public func dial(_ address: Grapevine.Endpoint, carrying stream: ByteStream) async throws {
+      try await dial(address, carrying: stream) { _ in }
+    }
+
+    package func dial(
+      _ address: Grapevine.Endpoint,
+      carrying stream: ByteStream,
+      report: @escaping @Sendable (DialEvent) -> Void
+    ) async throws {
       do {
-        while try await !Self.carry(stream, in: beginCall(to: address)) {}
+        while try await !Self.carry(stream, in: beginCall(to: address), report) {}
       } catch {
-        throw DialError(error)
+        let error = DialError(error)
+        if error.isRefusal { report(.refused) }
+        throw error
       }
     }
 
@@ -87,7 +97,11 @@
     }
 
     /// Makes the call; returns false if the stream is untouched, and needs a new connection.
-    private static func carry(_ stream: ByteStream, in call: SharedConnection.Call) async throws
+    private static func carry(
+      _ stream: ByteStream,
+      in call: SharedConnection.Call,
+      _ report: @escaping @Sendable (DialEvent) -> Void
+    ) async throws
       -> Bool
     {
       defer { call.connection.end(call) }
@@ -95,6 +109,7 @@
       let request = StreamingClientRequest<[UInt8]> { writer in
         hasStarted.withLock { $0 = true }
         call.connection.markReady()
+        report(.opened(localPort: call.connection.exitWatch.localPort))
         // A write fails once the server has ended the call, but its last bytes must still be read.
         try? await copy(stream, to: writer)
       }
@@ -118,6 +133,7 @@
         }
         return true
       } catch {
+        if hasAnswer.withLock({ $0 }), call.connection.exitWatch.hasExited { report(.peerExited) }
         guard !Task.isCancelled, !hasAnswer.withLock({ $0 }) else { throw error }
         // The server may have refused the certificate, and only a new connection shows a new one.
         call.connection.retire()
@@ -134,7 +150,7 @@
     }
   }
 
-  extension GRPCDialer: DialerWithExecutor {
+  extension GRPCDialer: BuiltInDialer {
     package var executor: any TaskExecutor { TransportThread.shared }
   }
 #endif

@@ -12,6 +12,7 @@
   /// Require client certificates on the server.
   public struct GossipService: RegistrableRPCService {
     private let acceptor: any StreamAcceptor
+    private var clientName: String?
     private let admits: (@Sendable (Certificate) -> Bool)?
 
     /// Creates the service of a node.
@@ -24,6 +25,22 @@
     public init(_ node: any StreamAcceptor, admits: (@Sendable (Certificate) -> Bool)? = nil) {
       acceptor = node
       self.admits = admits
+    }
+
+    /// Creates a service that accepts only clients whose certificate has a name.
+    ///
+    /// - Parameters:
+    ///   - node: A node whose dialer is a ``GRPCDialer``.
+    ///   - clientName: The DNS name that a client's certificate must have; usually the dialer's
+    ///     `serverName`.
+    ///   - admits: A further check of the certificate, which must not block.
+    public init(
+      _ node: any StreamAcceptor,
+      clientName: String,
+      admits: (@Sendable (Certificate) -> Bool)? = nil
+    ) {
+      self.init(node, admits: admits)
+      self.clientName = clientName
     }
 
     /// Registers the method `grapevine.v1.Gossip/Stream`; the server calls this.
@@ -45,12 +62,15 @@
     }
 
     private func authorize(_ context: ServerContext) throws {
-      guard let admits else { return }
+      guard clientName != nil || admits != nil else { return }
       let details = context.transportSpecific as? HTTP2ServerTransport.Posix.Context
       guard let certificate = details?.peerCertificate else {
         throw RPCError(code: .unauthenticated, message: "the server needs a client certificate")
       }
-      guard admits(certificate) else {
+      if let reason = ServerCheck.refusal(of: certificate, demanding: clientName) {
+        throw RPCError(code: .permissionDenied, message: "the server refuses this node: \(reason)")
+      }
+      guard admits?(certificate) != false else {
         let message = "the server doesn't admit the certificate of \(certificate.subject)"
         throw RPCError(code: .permissionDenied, message: message)
       }

@@ -28,7 +28,7 @@
       """
   )
   public struct GossipService {
-    /// A stub that accepts the real initializer's argument.
-    public init(_ node: any StreamAcceptor) {}
+    /// A stub that accepts the real initializer's arguments.
+    public init(_ node: any StreamAcceptor, clientName: String? = nil) {}
   }
 #endif

@@ -24,12 +24,19 @@
 
     private func verify(_ certificate: Certificate) throws {
       let subject = certificate.subject
-      if let name, try !Self.names(in: certificate).contains(where: { Self.matches($0, name) }) {
-        throw DialError(description: "the certificate of \(subject) lacks the name \(name)")
+      if let reason = Self.refusal(of: certificate, demanding: name) {
+        throw DialError(description: reason)
       }
       guard admits?(certificate) != false else {
         throw DialError(description: "the dialer doesn't admit the certificate of \(subject)")
       }
+    }
+
+    /// Returns the reason to refuse a certificate that lacks the name.
+    static func refusal(of certificate: Certificate, demanding name: String?) -> String? {
+      guard let name, (try? names(in: certificate))?.contains(where: { matches($0, name) }) != true
+      else { return nil }
+      return "the certificate of \(certificate.subject) lacks the name \(name)"
     }
 
     /// Returns the DNS names, or the common name of a certificate without alternative names.

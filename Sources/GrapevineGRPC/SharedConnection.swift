@@ -40,6 +40,7 @@
       var closing: Scheduled<Void>?
     }
 
+    let exitWatch: ExitWatch = ExitWatch()
     private let state: Locked<State> = Locked(State())
     private let createdAt: NIODeadline = .now()
     private let settings: Settings
@@ -139,6 +140,7 @@
       }
       channel.closeFuture.whenComplete { _ in self.retire() }
       try channel.pipeline.syncOperations.addHandler(ReadRecorder(state), position: .first)
+      try exitWatch.install(in: channel.pipeline.syncOperations)
       try settings.check.install(in: channel.pipeline.syncOperations)
     }
 

@@ -28,6 +28,8 @@ package protocol SubstituteStream: AnyObject, Sendable {
   var readiness: Readiness { get }
   /// The port of the end that opened the connection.
   var openerPort: UInt16? { get }
+  /// Whether an orderly end of an idle stream shows that the peer's process has ended, as in TCP.
+  var endMeansExit: Bool { get }
   /// Sets the events that make the descriptor readable.
   func watch(_ interest: Interest)
   func checkConnected() throws(SystemError)

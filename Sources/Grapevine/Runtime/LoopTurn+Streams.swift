@@ -185,6 +185,9 @@ extension LoopTurn {
     do {
       switch try stream.connection.read(into: buffer) {
       case .wouldBlock: break
+      case .ended
+      where stream.share != nil && stream.connection.substituteStream?.endMeansExit == false:
+        close(stream, .reset)
       case .ended:
         close(stream, stream.writeError.map { StreamClosure($0) } ?? .ended)
       case .bytes(let count):

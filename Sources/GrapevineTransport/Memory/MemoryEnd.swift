@@ -33,7 +33,11 @@ extension MemoryEnd {
 
 // MARK: SubstituteStream
 extension MemoryEnd: SubstituteStream {
-  package var openerPort: UInt16? { pipe.addresses?.opener.port }
+  package var openerPort: UInt16? {
+    pipe.monitor.read { $0.openerPort } ?? pipe.addresses?.opener.port
+  }
+
+  package var endMeansExit: Bool { pipe.monitor.read { $0.endMeansExit } }
 
   package func attach(_ signal: MemorySignal) {
     pipe.change { $0[side].signal = signal }
@@ -50,7 +54,7 @@ extension MemoryEnd: SubstituteStream {
 
   package func checkConnected() throws(SystemError) {
     guard pipe.monitor.read({ $0.stage }) == .refused else { return }
-    throw SystemError(code: ECONNREFUSED, operation: "connect")
+    throw SystemError(code: pipe.monitor.read { $0.refusalCode }, operation: "connect")
   }
 
   package func resetOnClose() {

@@ -1,3 +1,4 @@
+internal import Glibc
 package import GrapevineCore
 
 /// An in-memory connection with two ends and a bounded buffer in each direction.
@@ -107,6 +108,12 @@ extension MemoryPipe {
   /// The pipe's lock-protected state.
   package struct State {
     package fileprivate(set) var stage = Stage.connecting
+    /// The error that the opener of a refused connection gets.
+    package var refusalCode: CInt = ECONNREFUSED
+    /// The local port of the real connection that carries the pipe's bytes, if there is one.
+    package var openerPort: UInt16?
+    /// See ``SubstituteStream/endMeansExit``.
+    package var endMeansExit: Bool = true
     fileprivate var capacity: Int
     private var opener = End()
     private var acceptor = End()

@@ -44,6 +44,15 @@ struct HardenedServiceTests {
     try await agree(nodes)
   }
 
+  @Test func `A node uses IPv4 if a filter forbids IPv6`() async throws {
+    let lab = try NetworkLab(hosts: 2)
+    let nodes = try ["a", "b"].enumerated().map {
+      try lab.start($1, on: $0 + 1, bind: ":7000", interval: interval, options: ["no-ipv6=1"])
+    }
+    try await gather(nodes, interval: interval)
+    try await agree(nodes)
+  }
+
   @Test func `A socket-activated node picks its own sockets from those passed to the service`()
     async throws
   {

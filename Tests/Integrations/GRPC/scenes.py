@@ -194,6 +194,56 @@ def other_name(cluster):
 
 
 @scene
+def other_name_dials(cluster):
+    cluster.make_certificate("billing", "billing", "DNS:billing.internal")
+    seed, stranger = cluster.start(1), cluster.start(2, certificate="billing")
+    seed.tell("set 5")
+    stranger.wait_for_log("refuses this node: the certificate of CN=billing lacks the name")
+    assert seed.sees(1) and not stranger.said("value")
+
+
+@scene
+def killed_leader(cluster):
+    gaps = []
+    for _ in range(5):
+        cluster.form(4, leads="yes")
+        wait_for("a leader", cluster.terms)
+        time.sleep(5)
+        cluster.nodes.remove(leader := cluster.terms()[-1][2])
+        began = time.time()
+        kill(leader.process)
+        term, *_ = wait_for("the next", lambda: [one for one in cluster.terms() if one[0] > began])
+        gaps.append(round(term[0] - began, 3))
+        cluster.start(leader.host, leads="yes", seed=f"{address(term[2].host)}:8443")
+    print(f"  the next leader starts after {gaps} s")
+    assert sorted(gaps)[2] < 0.2
+
+
+@scene
+def rejected_connections(cluster):
+    """A firewall resets and refuses all connections of a process that runs on."""
+    nodes = cluster.form(4)
+    time.sleep(4)
+    lab.run(4, "nft -f -", "add rule ip lab cuts meta l4proto tcp reject with tcp reset")
+    for node in nodes:
+        node.tell("set 60000")
+    wait_for("the others to notice", lambda: all(node.sees(3) for node in nodes[:3]))
+    assert not any("by=exit" in node.log.read_text() for node in nodes)
+    lab.cut([])
+
+
+@scene
+def stopped_server(cluster):
+    """A server closes its connections and its port, but its node runs on."""
+    nodes = cluster.form(4, server="plain")
+    time.sleep(4)
+    nodes[3].tell("stop")
+    nodes[0].wait_for_log("Connection refused")
+    time.sleep(4)
+    assert nodes[3].said("stopped") and not any("by=exit" in one.log.read_text() for one in nodes)
+
+
+@scene
 def other_subject(cluster):
     refuse_seed(cluster, "DNS:*.internal", "dialer doesn't admit the certificate of CN=billing",
                 admits="CN=orders")
@@ -225,6 +275,8 @@ def nginx(cluster):
     assert not cluster.downs()
     for proxy in proxies:
         kill(proxy)
+        time.sleep(1)
+    assert not any("by=exit" in node.log.read_text() for node in cluster.nodes)
 
 
 @scene

@@ -68,9 +68,9 @@ extension NodeProcess {
     return true
   }
 
-  /// Blocks the creation of netlink sockets; exits if that fails.
-  static func refuseNetlink() {
-    guard call_filter_refuse_family(AF_NETLINK) == 0 else { exit(3) }
+  /// Blocks the creation of a family's sockets; exits if that fails.
+  static func refuse(family: CInt, with error: CInt) {
+    guard call_filter_refuse_family(family, error) == 0 else { exit(3) }
   }
 
   /// Imitates systemd socket activation: binds descriptors 3 to 5 and sets the `LISTEN_` variables.

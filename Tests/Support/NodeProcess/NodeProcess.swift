@@ -56,7 +56,8 @@ enum NodeProcess {
     #endif
     case "tcp-only": configuration.transport = .streams
     case "slow-detection": configuration.gossip.fastDetection = false
-    case "no-netlink": refuseNetlink()
+    case "no-netlink": refuse(family: AF_NETLINK, with: EAFNOSUPPORT)
+    case "no-ipv6": refuse(family: AF_INET6, with: EPERM)
     case "activated":
       // activated=PORT:NAME:NAME:NAME
       let names = parts.last?.split(separator: ":", maxSplits: 1).map(String.init) ?? []

@@ -33,9 +33,9 @@ extension Node.Configuration {
       do {
         return try makeBoundRuntime(to: endpoint)
       } catch let error as SystemError
-        where sockets == nil && bindsAllAddresses && error.code == EAFNOSUPPORT
+        where sockets == nil && bindsAllAddresses && error.code != EADDRINUSE && !error.isExhaustion
       {
-        // The machine has no IPv6, so bind the IPv4 wildcard address instead.
+        // The machine has no IPv6, or a filter refuses it with an error of its choice.
         return try makeBoundRuntime(to: Endpoint(ipv4: 0, port: endpoint.port))
       }
     } catch let error as InvalidConfiguration {
@@ -88,8 +88,8 @@ extension Node.Configuration {
   ) throws(StateError) -> Engine {
     var gossip = gossip
     if sealing != nil { gossip.maximumPacketSize -= Seal.packetOverhead }
-    // Disable fast detection: a dialer's stream can close while the peer's process still runs.
-    if dialer != nil { gossip.fastDetection = false }
+    // Other dialers can't tell whether a stream has closed because the peer's process has ended.
+    if let dialer, !(dialer is any BuiltInDialer) { gossip.fastDetection = false }
     gossip.sendsOverConnections = effectiveTunnelLimits != nil
     gossip.zone = zone
     let now = MonotonicClock.now()

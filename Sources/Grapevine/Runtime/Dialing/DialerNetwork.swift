@@ -28,7 +28,7 @@ final class DialerNetwork: SubstituteNetwork, SubstituteListener {
   {
     self.dialer = dialer
     self.log = log
-    executor = (dialer as? any DialerWithExecutor)?.executor
+    executor = (dialer as? any BuiltInDialer)?.executor
     stallWatch = StallWatch(interval: interval, dialerExecutor: executor, log: log)
     signal = try MemorySignal()
     backlog = MemoryBacklog(endpoint: endpoint, capacity: StreamBridge.capacity, signal: signal)
@@ -48,12 +48,12 @@ final class DialerNetwork: SubstituteNetwork, SubstituteListener {
 
   /// Starts a dial, and returns its connection.
   ///
-  /// The connection is reported as established immediately. It closes if the dial fails.
+  /// With a user's dialer, the connection is established at once, and closes if the dial fails.
   func connect(to address: Endpoint) throws(SystemError) -> StreamConnection {
     let signal = try MemorySignal()
     let descriptor = try signal.makeDescriptor()
     let bridge = StreamBridge(nodeIs: .opener, addresses: (backlog.endpoint, address))
-    bridge.pipe.enqueue(capacity: StreamBridge.capacity)
+    if !(dialer is any BuiltInDialer) { bridge.pipe.enqueue(capacity: StreamBridge.capacity) }
     let end = MemoryEnd(bridge.pipe, .opener)
     end.attach(signal)
     Task(executorPreference: executor) { [dialer, failures, log] in

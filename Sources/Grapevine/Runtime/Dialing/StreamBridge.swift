@@ -1,3 +1,4 @@
+import Glibc
 package import GrapevineCore
 package import GrapevineTransport
 
@@ -15,6 +16,7 @@ package final class StreamBridge: Sendable {
       if closed == side { nodeClosed.fulfill(()) }
     }
     end = MemoryEnd(pipe, side.other)
+    pipe.change { $0.endMeansExit = false }
   }
 
   package var pipe: MemoryPipe { end.pipe }
@@ -28,7 +30,23 @@ package final class StreamBridge: Sendable {
       self.peerResponded.withLock { $0 = true }
       guard await self.write(bytes) else { throw CancellationError() }
     }
-    try await run { try await dialer.dial(address, carrying: stream) }
+    guard let dialer = dialer as? any BuiltInDialer else {
+      return try await run { try await dialer.dial(address, carrying: stream) }
+    }
+    pipe.change { $0.refusalCode = ECONNRESET }
+    // This ends a connection that never opened.
+    defer { pipe.refuse() }
+    try await run { try await dialer.dial(address, carrying: stream, report: self.handle) }
+  }
+
+  private func handle(_ event: DialEvent) {
+    switch event {
+    case .opened(let port):
+      pipe.change { $0.openerPort = port }
+      pipe.enqueue(capacity: Self.capacity)
+    case .refused: pipe.change { $0.refusalCode = ECONNREFUSED }
+    case .peerExited: pipe.change { $0.endMeansExit = true }
+    }
   }
 
   /// Transfers the bytes of a stream from the program's server until the stream ends.

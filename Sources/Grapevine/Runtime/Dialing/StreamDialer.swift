@@ -19,9 +19,25 @@ public protocol StreamDialer: Sendable {
   func dial(_ address: Endpoint, carrying stream: ByteStream) async throws
 }
 
-/// A dialer whose tasks run outside of Swift's task pool.
-package protocol DialerWithExecutor: StreamDialer {
+/// A dialer whose tasks run outside of Swift's task pool, and which sees its TCP connections.
+package protocol BuiltInDialer: StreamDialer {
   var executor: any TaskExecutor { get }
+
+  /// Like ``StreamDialer/dial(_:carrying:)``, but reports events before it returns.
+  func dial(
+    _ address: Endpoint,
+    carrying stream: ByteStream,
+    report: @escaping @Sendable (DialEvent) -> Void
+  ) async throws
+}
+
+/// What has happened to the TCP connection under a stream; fast detection depends on it.
+package enum DialEvent: Sendable {
+  /// The stream is open; the port is 0 if the dialer would be unable to report `peerExited`.
+  case opened(localPort: UInt16)
+  case refused
+  /// The peer's kernel has closed the connection in order, and its program has said nothing.
+  case peerExited
 }
 
 /// Accepts the streams that arrive at the program's own server; ``Node`` conforms.

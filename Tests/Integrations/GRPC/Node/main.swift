@@ -18,7 +18,7 @@ func emit(_ line: String) {
 }
 
 /// Follows the instructions on a thread, which runs even while the task pool is blocked.
-func obey(_ node: Node, _ echo: ClusterQuestion<[UInt8], Int>) {
+func obey(_ node: Node, _ echo: ClusterQuestion<[UInt8], Int>, stop: () -> Void) {
   while let words = readLine()?.components(separatedBy: " ") {
     let numbers = words.compactMap { Int($0) }
     switch words[0] {
@@ -28,6 +28,7 @@ func obey(_ node: Node, _ echo: ClusterQuestion<[UInt8], Int>) {
         let bytes = [UInt8](repeating: 1, count: numbers[0])
         emit("answer \(try await node.ask(echo, bytes, to: words[1]))")
       }
+    case "stop": stop()
     case "block":
       let end = Date() + Double(numbers[2])
       for _ in 0..<numbers[0] {
@@ -89,13 +90,17 @@ try await withNode(configuration, leavingOn: [.sigterm, .sigint]) { node in
   _ = try node.answer(echo) { bytes, _ in bytes.count }
   node.watch(.down) { emit("down \($0.name)") }
   node.watch(.keySet) { _, entry in emit("value \(entry.value.count)") }
-  Thread.detachNewThread { obey(node, echo) }
   Task { try await reloader.run() }
   if settings["leads"] != nil { Task { try await lead(on: node) } }
-  let services = [GossipService(node, admits: admits)]
+  let services = [GossipService(node, clientName: "orders.internal", admits: admits)]
   if settings["server"] == "plain" {
-    try await GRPCServer(transport: transport, services: services).serve()
+    let server = Task { try await GRPCServer(transport: transport, services: services).serve() }
+    Thread.detachNewThread { obey(node, echo, stop: server.cancel) }
+    _ = await server.result
+    emit("stopped")
+    try await Task.sleep(for: .seconds(3_600))
   } else {
+    Thread.detachNewThread { obey(node, echo) {} }
     try await GRPCServer(transport: transport.leavingFirst(node), services: services).serve()
   }
 }

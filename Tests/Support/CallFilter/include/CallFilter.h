@@ -10,6 +10,6 @@ int call_filter_refuse(const char *call, int error);
 
 /// Refuses sockets of an address family, as systemd's RestrictAddressFamilies= does; returns the
 /// same.
-int call_filter_refuse_family(int family);
+int call_filter_refuse_family(int family, int error);
 
 #endif
