@@ -142,9 +142,10 @@ extension NodeError.Code: CustomStringConvertible {
 extension NodeError: CustomStringConvertible {
   /// The offending value and the reason, then a line for each address that failed.
   ///
-  /// Control characters and invisible characters are escaped, as in `\r`.
+  /// Control characters and invisible characters are escaped, as in `\r`. Very long texts are cut.
   public var description: String {
-    failures.reduce("“\(value)”: \(reason)".printable) { "\($0)\n  \($1)" }
+    let text = "“\(value.shortened(to: 300))”: \(reason.shortened(to: 2_000))"
+    return failures.reduce(text.printable) { "\($0)\n  \($1)" }
   }
 }
 

@@ -1,5 +1,6 @@
 import TestSupport
 import Grapevine
+import GrapevineCore
 import Testing
 
 /// Tests every throwing call on a node in the wrong state or with an invalid value.
@@ -78,7 +79,7 @@ import Testing
   private func error(of call: Call, _ node: Node) async throws -> NodeError {
     let thrown = await #expect(throws: (any Error).self) { try await call.body(node) }
     let error = try #require(thrown as? NodeError, "\(call.testDescription): \(thrown as Any)")
-    #expect(error.description.hasPrefix("“\(error.value)”: "))
+    #expect(error.description.hasPrefix("“\(error.value.shortened(to: 300))”: "))
     #expect(error.reason.split(separator: " ").count >= 4, "“\(error.reason)” is no sentence")
     return error
   }

@@ -7,7 +7,9 @@ package enum Suggestion {
   /// If there is none, returns a candidate that starts with `word`, provided that `word` has at
   /// least four characters.
   package static func nearest(to word: String, among candidates: [String]) -> String? {
-    let ranked = candidates.map { (name: $0, distance: distance(word, $0)) }
+    let ranked = candidates.filter { abs($0.utf8.count - word.utf8.count) <= 2 }.map {
+      (name: $0, distance: distance(word, $0))
+    }
     guard let best = ranked.min(by: { $0.distance < $1.distance }), best.distance <= 2 else {
       return candidates.first { word.count >= 4 && $0.hasPrefix(word) }
     }

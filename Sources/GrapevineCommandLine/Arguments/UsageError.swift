@@ -6,7 +6,7 @@ package struct UsageError: Error, Equatable, CustomStringConvertible {
 
   /// Creates an error, escaping control characters because the message may quote user input.
   package init(_ description: String) {
-    self.description = description.printable
+    self.description = description.shortened(to: 800).printable
   }
 
   /// Creates the error for a `word` that is not in `names`.

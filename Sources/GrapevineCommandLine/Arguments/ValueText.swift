@@ -2,23 +2,28 @@ internal import GrapevineHashing
 
 /// Parses and formats command-line values: durations, sizes, counts, seeds and paths.
 package enum ValueText {
-  /// The duration units and their lengths in nanoseconds.
-  ///
-  /// `ms` and `us` must come after `s`, because the parser uses the last unit that matches.
+  /// The duration units and their lengths in nanoseconds, from the longest to the shortest.
   fileprivate static let units: [(name: String, scale: Int64)] = [
     ("h", 3_600_000_000_000), ("min", 60_000_000_000), ("s", 1_000_000_000), ("ms", 1_000_000),
     ("us", 1_000),
   ]
 
-  /// Parses a duration such as `500ms`, `2s` or `1.5s`; nil if it is malformed, negative or has no
-  /// unit.
+  /// Parses a duration such as `500ms`, `1.5s` or `1m30s`; nil if it is malformed, negative or has
+  /// no unit.
   package static func duration(_ text: String) -> Duration? {
-    // systemd, Go and sleep(1) write minutes as `5m`.
-    let text = text.hasSuffix("m") ? text + "in" : text
-    guard let unit = units.last(where: { text.hasSuffix($0.name) }),
-      let number = decimal(text.dropLast(unit.name.count))
-    else { return nil }
-    let nanoseconds = (number * Double(unit.scale)).rounded()
+    var (rest, smallerUnits, nanoseconds) = (text[...], units[...], 0.0)
+    repeat {
+      let digits = rest.prefix { !$0.isLetter }
+      let name = rest.dropFirst(digits.count).prefix(while: \.isLetter)
+      // systemd, Go and sleep(1) write minutes as `5m`, and systemd puts a space between the parts.
+      smallerUnits = smallerUnits.drop { $0.name != (name == "m" ? "min" : name) }
+      let hasSpace = rest.startIndex > text.startIndex && digits.first == " "
+      guard let unit = smallerUnits.popFirst(),
+        let number = decimal(digits.dropFirst(hasSpace ? 1 : 0))
+      else { return nil }
+      nanoseconds += (number * Double(unit.scale)).rounded()
+      rest = rest[name.endIndex...]
+    } while !rest.isEmpty
     return nanoseconds < 1e18 ? .nanoseconds(Int64(nanoseconds)) : nil
   }
 

@@ -45,3 +45,11 @@ extension Unicode.Scalar {
     }
   }
 }
+
+extension String {
+  /// The text for an error message, without its middle if it has more than `limit` scalars.
+  package func shortened(to limit: Int) -> String {
+    guard !unicodeScalars.dropFirst(limit).isEmpty else { return self }
+    return "\(String(unicodeScalars.prefix(limit / 2)))…\(String(unicodeScalars.suffix(limit / 2)))"
+  }
+}
