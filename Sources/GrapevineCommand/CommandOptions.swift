@@ -115,7 +115,7 @@ extension CommandOptions {
           !$0.isEmpty && $0.allSatisfy(MemberFilter.states.contains)
         }
       }
-      .repeatable.limited(to: [.members]),
+      .offering(MemberFilter.states).repeatable.limited(to: [.members]),
     Row("--key KEY[=VALUE]", "Only members with this key, or value. Repeat it to demand more.")
       .accepts("KEY or KEY=VALUE, such as role=web") {
         $0.keys.append(try Optional($1.text()).validated { !$0.isEmpty && !$0.hasPrefix("=") })

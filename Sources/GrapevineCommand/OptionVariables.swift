@@ -25,8 +25,25 @@ struct OptionVariables: Sendable {
 
   var variables: [Argument] = []
 
-  private static func name(of option: String) -> String {
+  static func name(of option: String) -> String {
     "GRAPEVINE_" + option.dropFirst(2).uppercased().replacing("-", with: "_")
+  }
+
+  /// A warning for each variable that looks like an option's, but isn't one.
+  var warnings: [String] {
+    // Commands set the first ones for their children.
+    let known =
+      ["--node", "--epoch", "--election", "--topic", "--sender", "--kind"].map(Self.name)
+      + Self.sharedOptions.map(Self.name).sorted() + Self.ofOneProcess.sorted()
+    return variables.map { "\($0.parts.name)" }.compactMap { name in
+      let words = name.uppercased().split(separator: "_")
+      // Kubernetes describes each service in variables such as GRAPEVINE_PORT_7000_TCP.
+      guard words.count > 1, Suggestion.distance(String(words[0]), "GRAPEVINE") <= 2,
+        !known.contains(name), !words.contains("PORT"), !words.contains("SERVICE")
+      else { return nil }
+      return
+        "ignored the unknown variable \(name)\(Suggestion.hint(name.uppercased(), among: known))"
+    }
   }
 
   /// Sets those of `options` that have a variable, and returns their names.

@@ -61,20 +61,20 @@ enum Subcommand: String, CaseIterable, Sendable {
     }
   }
 
-  var help: String {
-    let options = CommandOptions.table(for: self).map {
-      ($0.usage, "\($0.explanation) Default: \($0.defaultText(CommandOptions())).")
-    }
-    let opening = [
-      "grapevine \(self): \(summary)", "",
-      "usage: grapevine \(self) [OPTIONS]\(usage.dropFirst(rawValue.count))",
-      "as in: grapevine \(example)", "",
-    ]
-    let lines =
-      opening
-      + TextLayout.wrapped(explanation, Help.columns) + Help.section("options:", options, 24)
-      + Help.section("exit status:", exitStatuses + [("2", "Wrong arguments.")], 24)
-    return lines.joined(separator: "\n")
+  var help: String { commandHelp.text(of: "grapevine") }
+
+  var commandHelp: CommandHelp {
+    CommandHelp(
+      name: rawValue,
+      summary: summary,
+      usage: [
+        "usage: grapevine \(self) [OPTIONS]\(usage.dropFirst(rawValue.count))",
+        "as in: grapevine \(example)",
+      ],
+      explanation: explanation,
+      options: CommandOptions.table(for: self).map { .init($0, defaults: CommandOptions()) },
+      details: [("exit status:", exitStatuses + [("2", "Wrong arguments.")])]
+    )
   }
 
   private var explanation: String {

@@ -11,7 +11,7 @@ package struct NodeProgram: Sendable, Equatable {
     (self.name, self.command) = (name, command)
   }
 
-  package var help: String { NodeHelp.text(of: self) }
+  package var help: String { NodeHelp.help(of: self).text(of: name) }
 
   /// Runs a node until it has left, and returns the exit status.
   ///

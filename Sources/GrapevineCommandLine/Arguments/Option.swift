@@ -17,6 +17,8 @@ package struct Option<Target: OptionTarget>: Sendable {
   package private(set) var scope: Target.Scope?
   /// Whether the option can be given more than once.
   package private(set) var isRepeatable = false
+  /// The only valid values, for completion; empty if there is no such list.
+  package private(set) var choices: [String] = []
   /// Parses a value and stores it in the target, or throws a ``ValueProblem``.
   private(set) var assign: Assignment = { _, _ in }
   package typealias Assignment = @Sendable (inout Target, Argument) throws -> Void
@@ -59,6 +61,7 @@ extension Option {
     return accepts("\(words.dropLast().joined(separator: ", ")) or \(words.last ?? "")") {
       $0[keyPath: field] = try choices[words.firstIndex(of: $1.text()).validated()].value
     }
+    .offering(words)
     .describingDefault { options in choices.first { $0.value == options[keyPath: field] }?.key ?? ""
     }
   }
@@ -104,6 +107,8 @@ extension Option {
     with { $0.defaultText = describe }
   }
 
+  package func offering(_ choices: [String]) -> Option { with { $0.choices = choices } }
+
   package func limited(to scope: Target.Scope) -> Option { with { $0.scope = scope } }
 
   /// Converts this option to an option of `Whole`, which stores a `Target` at the key path `part`.
@@ -114,7 +119,7 @@ extension Option {
       .accepts(rule) { try assign(&$0[keyPath: part], $1) }
       .describingDefault { defaultText($0[keyPath: part]) }
     option.isRepeatable = isRepeatable
-    return option
+    return option.offering(choices)
   }
 
   package var repeatable: Option { with { $0.isRepeatable = true } }

@@ -12,7 +12,7 @@ package enum Help {
   ) -> [String] {
     ["", heading]
       + entries.flatMap { title, text -> [String] in
-        let fits = title.count + 2 < indentation
+        let fits = title.isEmpty || title.count + 2 < indentation
         let lines = TextLayout.wrapped(text, columns - indentation).enumerated().map {
           index,
           line in

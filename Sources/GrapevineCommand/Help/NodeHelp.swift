@@ -2,22 +2,19 @@ internal import GrapevineCommandLine
 
 /// The text that `node --help` prints.
 enum NodeHelp {
-  static func text(of program: NodeProgram) -> String {
-    let options = NodeOptions.table.map {
-      ($0.usage, "\($0.explanation) Default: \($0.defaultText(NodeOptions(program: program))).")
-    }
-    let events = TextLayout.listed(Self.events, Help.columns - 2).map { "  \($0)" }
-    let opening = [
-      "\(program.name) node: \(Help.nodeSummary)", "",
-      "usage: \(program.command) node [OPTIONS]", "",
-    ]
-    let lines =
-      opening + TextLayout.wrapped(explanation, Help.columns)
-      + Help.section("options:", options, 24)
-      + Help.section("commands on standard input:", Instruction.usages, 24)
-      + ["", "events, which --json has in “event”:"] + events
-      + Help.section("exit status:", exitStatuses, 24)
-    return lines.joined(separator: "\n")
+  static func help(of program: NodeProgram) -> CommandHelp {
+    CommandHelp(
+      name: "node",
+      summary: Help.nodeSummary,
+      usage: ["usage: \(program.command) node [OPTIONS]"],
+      explanation: explanation,
+      options: NodeOptions.table.map { .init($0, defaults: NodeOptions(program: program)) },
+      details: [
+        ("commands on standard input:", Instruction.usages),
+        ("events, which --json has in “event”:", [("", events.joined(separator: ", "))]),
+        ("exit status:", exitStatuses),
+      ]
+    )
   }
 
   private static let explanation = """
@@ -25,7 +22,8 @@ enum NodeHelp {
     are bytes: what isn't plain text is shown in quotes, with \\n, \\r, \\t, \\xHH and \\u{…}, and \
     you can type it the same way. With --json, a value that is UTF-8 is in "value", any other in \
     "base64". SIGINT (Ctrl-C), SIGTERM and SIGHUP make the node leave gracefully. \
-    Commands of --on then get time to finish. A \
+    Under systemd, SIGHUP makes it read the key file again instead. \
+    When it leaves, commands of --on get time to finish. A \
     second signal ends it at once. Signals that are ignored at the start, as with nohup, stay \
     ignored. A line that begins with # is a comment. The node continues when standard input \
     ends. Without --control, it leaves when nothing reads its output any more. Each option can \
