@@ -1,5 +1,5 @@
-# Catches faults of the command as real processes: its control socket, the manual's nginx recipe, and
-# processes that `grapevine lead` leaves behind. It needs root, to act as other users.
+# Catches faults of the command as real processes: its control socket, the manual's proxy recipes,
+# and processes that `grapevine lead` leaves behind. It needs root, to act as other users.
 source .ci/lib/builds.sh
 
 needs_namespaces
@@ -7,10 +7,13 @@ needs /usr/bin/python3 python3
 needs nft nftables
 needs nginx nginx-light
 needs curl curl
-needs systemd-analyze systemd
+needs haproxy haproxy
+needs strace strace
+needs zsh zsh
 once build_release
 in_real_time
 timeout 600 Tests/Operators/commands.sh "$grapevine_program"
 timeout 600 Tests/Operators/lead.sh "$grapevine_program"
 bounded python3 -B Tests/Operators/daemon.py "$grapevine_program"
+bounded python3 -B Tests/Operators/trouble.py "$grapevine_program"
 bounded python3 -B Tests/Operators/recipe.py "$grapevine_program"

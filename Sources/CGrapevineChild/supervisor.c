@@ -1,8 +1,10 @@
 #define _GNU_SOURCE
 #include "CGrapevineChild.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -56,18 +58,29 @@ _Noreturn static void fail(const char *program) {
   _exit(code == ENOENT ? not_found : cannot_start);
 }
 
-static void close_files(unsigned first, unsigned last) {
+static void close_files(int first, int last) {
+  if (first > last) return;
 #ifdef SYS_close_range
-  if (first > last || syscall(SYS_close_range, first, last, 0) == 0) return;
+  if (syscall(SYS_close_range, first, last, 0) == 0) return;
 #endif
-  for (long file = earlier(last, sysconf(_SC_OPEN_MAX)); file >= first; file--) close((int)file);
+  DIR *folder = opendir("/proc/self/fd");
+  if (!folder) {
+    for (long file = earlier(last, sysconf(_SC_OPEN_MAX)); file >= first; file--) close((int)file);
+    return;
+  }
+  for (struct dirent *entry; (entry = readdir(folder));) {
+    int file = atoi(entry->d_name);
+    if (first <= file && file <= last && file != dirfd(folder)) close(file);
+  }
+  closedir(folder);
 }
 
 // If the node's sockets outlived it, peers would need seconds to detect its crash.
 static void close_files_except(const int *kept) {
-  unsigned first = STDERR_FILENO + 1;
+  int first = STDERR_FILENO + 1;
   for (; *kept >= 0; first = *kept++ + 1) close_files(first, *kept - 1);
-  close_files(first, ~0U);
+  // gVisor refuses a higher number.
+  close_files(first, INT_MAX);
 }
 
 // Has the kernel kill this process group while it closes the files of a dying node. The next leader
@@ -113,13 +126,13 @@ static void stop(struct job *job) {
   kill(-job->child, SIGCONT);
 }
 
-static void report_expiry(void) { send(control_file, "", 1, MSG_DONTWAIT | MSG_NOSIGNAL); }
+static void report(uint8_t event) { send(control_file, &event, 1, MSG_DONTWAIT | MSG_NOSIGNAL); }
 
 static void expire_lease(struct job *job) {
   stop(job);
   job->kill_time = earlier(job->kill_time, job->lease_end + job->command->lease_stop_nanoseconds);
   job->lease_end = never;
-  report_expiry();
+  report(grapevine_lease_ended);
 }
 
 // Handles all pending control messages, and returns whether the socket is still open.
@@ -162,7 +175,7 @@ static int supervise(const struct grapevine_command *command, char *const *argum
   prctl(PR_SET_CHILD_SUBREAPER, 1);
   // The parent may have been paused since it checked the lease.
   if (command->lease_end <= now()) {
-    report_expiry();
+    report(grapevine_lease_ended);
     _exit(128 + SIGTERM);
   }
 
@@ -179,7 +192,11 @@ static int supervise(const struct grapevine_command *command, char *const *argum
 
   struct job job = {command, child, running, command->lease_end, never};
   watch(&job, ends, timer);
-  if (reap(&job)) kill(-child, SIGKILL);
+  int has_exited_by_itself = job.status != running && job.kill_time == never;
+  if (reap(&job)) {
+    kill(-child, SIGKILL);
+    if (has_exited_by_itself) report(grapevine_leftovers_killed);
+  }
   if (job.status == running) {
     // Daemons must not run on while a large child takes its time to exit.
     grapevine_signal_descendants(SIGKILL, child);

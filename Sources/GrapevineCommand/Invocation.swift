@@ -12,11 +12,12 @@ public func runGrapevine(_ count: CInt, _ words: UnsafePointer<UnsafePointer<CCh
   do {
     let variables = OptionVariables(variables: OptionVariables.environment)
     let arguments = (0..<Int(count)).dropFirst().map { Argument(cString: words[$0]) }
+    variables.warnings.forEach(Diagnostics.warn)
     return try Invocation(arguments: arguments, variables: variables).run()
   } catch is QueryOutput.Closed {
     return 0
   } catch {
-    OutputQueue.standardError.append("grapevine: \(error)\n")
+    Diagnostics.fail("\(error)")
     return error is UsageError ? 2 : 1
   }
 }
@@ -36,8 +37,7 @@ enum Invocation {
     let rest = Array(arguments.dropFirst())
     guard let first = arguments.first, first != "help", !words.contains(where: \.isHelp) else {
       let topic = words.first { $0 != "help" && !$0.isOption }
-      let help = topic.flatMap { Subcommand(rawValue: "\($0)")?.help } ?? Self.help
-      self = .text(topic == "node" ? Self.program.help : help)
+      self = .text(Self.help(on: "\(topic ?? "")"))
       return
     }
     if words.contains("--version") {
@@ -89,6 +89,16 @@ extension Invocation {
     return NodeProgram(name: "grapevine", command: command)
   }
 
+  private static func help(on topic: String) -> String {
+    switch topic {
+    case "node": program.help
+    case "man": ManPage.text
+    case "bash": Completion.bash
+    case "zsh": Completion.zsh
+    default: Subcommand(rawValue: topic)?.help ?? help
+    }
+  }
+
   static var help: String {
     func section(_ title: String, _ commands: [Subcommand], first: [(String, String)] = [])
       -> [String]
@@ -99,6 +109,7 @@ extension Invocation {
       ["grapevine runs a node of a cluster, looks into a cluster, and uses it.", ""],
       [
         "usage: grapevine COMMAND [OPTIONS]", "       grapevine COMMAND --help",
+        "       grapevine help man|bash|zsh    prints the man page, or completion",
         "       grapevine --version",
       ],
       section("commands that run a node:", [.lead], first: [("node", "Runs a node.")]),

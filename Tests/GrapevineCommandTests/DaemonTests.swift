@@ -111,6 +111,48 @@ import Testing
     #expect(try await node.status() == 0)
   }
 
+  @Test func `only misspelled variables get a warning, which has no value`() {
+    let names: [Argument] = [
+      "GRAPEVINE_KEYFILE=x", "GRAPVINE_KEY_FILE=x", "grapevine_key_file=x", "GRAPEVINE_KEY_FILE=x",
+      "GRAPEVINE_EPOCH=1", "GRAPEVINE_SERVICE_HOST=x", "GRAPEVINE_PORT=x", "GRAPEVINE=x",
+      "LC_ALL=C",
+    ]
+    let expected = names.prefix(3).map {
+      "ignored the unknown variable \($0.parts.name) (did you mean GRAPEVINE_KEY_FILE?)"
+    }
+    #expect(OptionVariables(variables: names).warnings == expected)
+  }
+
+  @Test(arguments: [(3, "+--+---++-+++", "++++++------+"), (3, "-+++", "---+"), (1, "+-+", "+-+")])
+  func `a check rises and falls after several runs`(count: Int, runs: String, health: String) {
+    var results = KeyCheck.Results(runCount: count)
+    for (run, expected) in zip(runs, health) {
+      results.record(hasPassed: run == "+")
+      #expect(results.isHealthy == (expected == "+"))
+    }
+  }
+
+  @Test func `a duration can have several parts`() {
+    for text in ["1m30s", "1min 30s", "0h1m29s1000ms"] {
+      #expect(ValueText.duration(text) == .seconds(90))
+    }
+    for text in ["1m30", "30s1m", "1s1s", "1ms ", "m30s"] {
+      #expect(ValueText.duration(text) == nil)
+    }
+  }
+
+  @Test func `errors don't repeat a huge word`() throws {
+    let word = String(repeating: "x", count: 100_000)
+    let node = try Node(Node.Configuration(bind: "127.0.0.1:0"))
+    defer { node.close() }
+    let errors: [(any Error)?] = [
+      #expect(throws: UsageError.self) { try Instruction(line: "set \(word)".utf8) },
+      #expect(throws: NodeError.self) { try node.set(word, "value") },
+      #expect(throws: NodeError.self) { try node.broadcast(word, "text") },
+    ]
+    for error in errors { #expect(try "\(#require(error))".count < 1_000) }
+  }
+
   @Test func `durations in messages are rounded`() {
     let durations: [Duration] = [.seconds(5.582_321), .seconds(10), .milliseconds(250)]
     #expect(durations.map(\.readable) == ["5.6 s", "10 s", "250 ms"])

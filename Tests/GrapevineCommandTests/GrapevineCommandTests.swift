@@ -64,7 +64,7 @@ import Testing
 
   #if !Encryption
     @Test func `a key file needs the Encryption trait, and the error says how to enable it`() {
-      let error = #expect(throws: UsageError.self) { try KeyFile.sealer(from: "key") }
+      let error = #expect(throws: UsageError.self) { try KeyFile("key") }
       #expect(error?.description.contains("--traits Encryption") == true)
     }
   #endif

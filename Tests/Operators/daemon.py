@@ -4,70 +4,16 @@
 """
 
 import concurrent.futures
-import fcntl
 import json
 import os
 import pathlib
-import shutil
 import signal
 import socket
 import subprocess
-import sys
 import time
 
-sys.path.append(str(pathlib.Path(__file__).parent / "Leaders"))
-from lab import Lab, kill, wait_for
-
-lab = Lab(0)
-lab.folder.chmod(0o755)
-program = shutil.copy(sys.argv[1], lab.folder / "grapevine")
-NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
-scenes = {}
-
-
-def scene(function):
-    scenes[function.__name__] = function
-
-
-def start(*words, before=(), **files):
-    with open("log", "a") as log:
-        return lab.start(None, [*before, program, *words], **{"stdout": log, "stderr": log, **files})
-
-
-def run(*words, before=(), status=0, **options):
-    result = subprocess.run([*before, program, *words], capture_output=True, timeout=60,
-                            env={"PATH": os.environ["PATH"], "GRAPEVINE_CONTROL": "control"},
-                            **options or {"stdin": subprocess.DEVNULL})
-    assert status in [None, result.returncode], result
-    return result
-
-
-def node(*words, **options):
-    process = start("node", "--name=a", "--control=control", *words, **options)
-    wait_for("the node", lambda: b'"ready": true' in run("status", "--json", status=None).stdout)
-    return process
-
-
-def text(path):
-    return pathlib.Path(path).read_text() if os.path.exists(path) else ""
-
-
-def children(process):
-    tasks = pathlib.Path(f"/proc/{process}/task").iterdir()
-    return [int(child) for task in tasks for child in text(task / "children").split()]
-
-
-def full_pipe():
-    _, writer = os.pipe()
-    fcntl.fcntl(writer, fcntl.F_SETPIPE_SZ, 4096)
-    os.write(writer, b"x" * 4096)
-    return writer
-
-
-def connect():
-    client = socket.socket(socket.AF_UNIX)
-    client.connect("control")
-    return client
+from scenes import (NOBODY, children, connect, full_pipe, kill, node, program, run, run_scenes,
+                    scene, start, text, wait_for)
 
 
 @scene
@@ -118,14 +64,83 @@ def unruly_clients():
     deaf.sendall(b"prometheus\n" * 2000)
     loud.sendall(b"x" * (12 << 20) + b"\n!set zz\xff\n")
     assert b"more than 4194304 bytes" in loud.makefile("rb").readline()
+    listener = connect()
+    listener.sendall(b"answer version 42\n")
+    listener.recv(1000)
     idle = [connect() for _ in range(200)]
     for client in idle[100:]:
         client.sendall(b"set half")
     run("set", "key", "value")
     wait_for("the list", lambda: text("list") == "value\n")
-    assert idle[0].recv(1) == b""
+    assert b"dropped this idle client" in idle[0].makefile("rb").read()
+    assert run("ask", "--to=a", "version").stdout == b"42"
     run("leave")
     assert process.wait(10) == 0
+
+
+@scene
+def full_socket():
+    node()
+    listeners = [connect() for _ in range(128)]
+    for listener in listeners:
+        listener.sendall(b"listen news\n")
+        listener.recv(1000)
+    start("watch", "--control=control", "--key=key", "--", "touch", "ran")
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        for result in pool.map(lambda _: run("members", status=1), range(8)):
+            assert b"already serves" in result.stderr, result
+    listeners.pop().close()
+    wait_for("the watcher", lambda: os.path.exists("ran"))
+
+
+@scene
+def long_script():
+    receiver = node(stdin=subprocess.PIPE, bufsize=0)
+    receiver.stdin.write(b"listen t\n")
+    sender = start("node", "--bind=:0", "--join=:7000", "--fail-on-error", stdin=subprocess.PIPE,
+                   bufsize=0)
+    sender.stdin.write(b"set ready yes\n")
+    wait_for("both", lambda: "listening" in text("log") and "ready = yes" in text("log"))
+    receiver.send_signal(signal.SIGSTOP)
+    sender.stdin.write(b"".join(b"send a t %d\n" % number for number in range(2000)) + b"leave\n")
+    time.sleep(0.5)
+    receiver.send_signal(signal.SIGCONT)
+    assert sender.wait(60) == 0
+    wait_for("all messages, in order", lambda: list(range(2000)) == [
+        int(line.split()[-1]) for line in text("log").splitlines() if " message " in line])
+
+
+@scene
+def niceness():
+    node()
+    assert run("lead", "job", "--", "nice", before=["nice", "-n", "40"]).stdout == b"19\n"
+
+
+@scene
+def old_kernel():
+    run("node", "--check", "up=1", "ls -l /proc/$$/fd >files", input=b"leave\n", before=[
+        "prlimit", "--nofile=4096", "strace", "-fqqo", "calls", "--trace=close,close_range",
+        "--inject=close_range:error=ENOSYS"])
+    assert text("calls").count(" close(") < 1000 and "socket" not in (text("files") or "socket")
+
+
+@scene
+def completion():
+    for shell in ["bash", "zsh"]:
+        pathlib.Path(shell).write_bytes(run("help", shell).stdout)
+    os.rename("zsh", "_grapevine")
+    for words, setup in [(["bash", "--norc"], ". ./bash"),
+                         (["zsh", "-f"], "fpath+=($PWD); autoload compinit; compinit -u -D;"
+                                         "zstyle '*' insert-tab false")]:
+        keyboard, terminal = os.openpty()
+        shell = subprocess.Popen(["setsid", "-c", *words, "-i"], stdin=terminal, stdout=terminal,
+                                 stderr=terminal, env={"PATH": os.environ["PATH"], "TERM": "xterm"})
+        os.write(keyboard, f"""{setup}; grapevine() {{ echo "$@" >typed; }}
+            grapevine no\t--statu\tme\t--preset=w\t--key-f\t_gra\t\nexit\n""".encode())
+        assert shell.wait(30) == 0
+        assert text("typed").replace("=", " ").split() == [
+            "node", "--status-page", "metrics", "--preset", "wan", "--key-file", "_grapevine"]
+        os.remove("typed")
 
 
 @scene
@@ -180,6 +195,9 @@ def service_manager():
     assert run("get", "a", "up").stdout == b"1" and run("get", "b")
     names = {line.split(b"=")[0] for line in run("ask", "--to=a", "env").stdout.split(b"\n")}
     assert b"GRAPEVINE_CONTROL" in names and not {b"GRAPEVINE_NAME", b"NOTIFY_SOCKET"} & names
+    process.send_signal(signal.SIGHUP)
+    time.sleep(0.5)
+    run("set", "still", "here")
     process.terminate()
     assert manager.recv(100) == b"STOPPING=1" and process.wait(30) == 0
 
@@ -271,12 +289,4 @@ def containers():
         before=["unshare", "-pf", "sh", "-c", '"$@" && ! kill -0 "$(cat up)"', "-"])
 
 
-for name in sys.argv[2:] or scenes:
-    place = lab.folder / name
-    place.mkdir()
-    place.chmod(0o777)
-    os.chdir(place)
-    scenes[name]()
-    for started in lab.processes:
-        kill(started)
-    print(name, "passed")
+run_scenes()

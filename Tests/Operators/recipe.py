@@ -1,9 +1,10 @@
-"""Runs the nginx recipe and the unit of docs/operations/daemon.md as they are printed.
+"""Runs the recipes for nginx and HAProxy of docs/operations/daemon.md as they are printed.
 
     recipe.py GRAPEVINE
 """
 
 import collections
+import contextlib
 import http.client
 import os
 import pathlib
@@ -18,11 +19,14 @@ import time
 sys.path.append(str(pathlib.Path(__file__).parent / "Leaders"))
 from lab import Lab, address, kill, wait_for
 
-lab = Lab(4)
+lab = Lab(6)
 PROXY, *BACK_ENDS = lab.hosts
 manual = (pathlib.Path(__file__).parents[2] / "docs" / "operations" / "daemon.md").read_text()
-back_end, site, script, proxy, watcher, unit = re.findall(r"```\w+\n(.*?)```", manual, re.DOTALL)
+back_end, proxy, site, script, watcher, head, other_script, other_watcher = re.findall(
+    r"```\w+\n(.*?)```", manual, re.DOTALL)
 settings, programs = lab.folder / "nginx", lab.folder / "bin"
+other_settings = lab.folder / "haproxy"
+LISTS = [settings / "web.servers", other_settings / "haproxy.cfg"]
 outcomes, answered_at = collections.Counter(), {}
 
 
@@ -31,12 +35,15 @@ def install():
     shutil.copytree("/etc/nginx", settings, symlinks=True)
     (settings / "conf.d" / "web.conf").write_text(site)
     (settings / "update-web").write_text(script)
-    (lab.folder / "grapevine.service").write_text(unit)
+    other_settings.mkdir()
+    for name in ["haproxy.head", "haproxy.cfg"]:
+        (other_settings / name).write_text(head)
+    (other_settings / "update-web").write_text(other_script)
     programs.mkdir()
     (programs / "grapevine").symlink_to(os.path.abspath(sys.argv[1]))
     mounts = f"""for path in /run /var/log/nginx /var/lib/nginx; do mount -t tmpfs none $path; done
         mount --bind {settings} /etc/nginx; mount --bind {programs} /usr/local/bin
-        echo; exec cat"""
+        mount --bind {other_settings} /etc/haproxy; echo; exec cat"""
     for host in lab.hosts:
         holder = lab.start(host, ["unshare", "-m", "sh", "-ec", mounts], stdout=subprocess.PIPE)
         assert holder.stdout.readline()
@@ -59,22 +66,35 @@ socketserver.TCPServer(("", 8080), http.server.SimpleHTTPRequestHandler).serve_f
         2>/dev/null""")
 
 
-def send_requests():
+def send_requests(port):
     while True:
         try:
-            connection = http.client.HTTPConnection(address(PROXY), 8000, timeout=10)
+            connection = http.client.HTTPConnection(address(PROXY), port, timeout=10)
             connection.request("GET", "/")
             response = connection.getresponse()
             answered_at[response.read().decode()] = time.time()
-            outcomes[response.status] += 1
-        except OSError as error:
-            outcomes[repr(error)] += 1
+            outcomes[port, response.status] += 1
+        except (OSError, http.client.HTTPException) as error:
+            outcomes[port, repr(error)] += 1
         time.sleep(0.01)
 
 
 def listed():
-    path = settings / "web.servers"
-    return path.exists() and [int(host) for host in re.findall(r"(\d+):8080", path.read_text())]
+    """Returns the hosts that both proxies have."""
+    first, second = ([int(host) for host in re.findall(r"(\d+):8080(?:;| check)", path.read_text())]
+                     if path.exists() else [] for path in LISTS)
+    return [host for host in first if host in second]
+
+
+@contextlib.contextmanager
+def keeps_lists(what):
+    written = [path.stat().st_mtime_ns for path in LISTS]
+    yield
+    # This outlasts the time for which a list waits for members.
+    time.sleep(15)
+    wait_for_all()
+    assert written == [path.stat().st_mtime_ns for path in LISTS], f"{what} changed the list"
+    print(f"{what}: no reload")
 
 
 def wait_for_all():
@@ -99,12 +119,8 @@ def drops_out(what, host, event, cause):
 
 
 install()
-verified = subprocess.run(
-    [*lab.entries[PROXY], "systemd-analyze", "verify", lab.folder / "grapevine.service"],
-    capture_output=True, text=True)
-assert verified.returncode == 0 and "grapevine" not in verified.stderr, verified.stderr
-print("systemd-analyze verify accepts the unit")
-
+start(PROXY, "haproxy -W -q -f /etc/haproxy/haproxy.cfg -p /run/haproxy.pid")
+start(PROXY, other_watcher)
 start(PROXY, "nginx -g 'daemon off;'")
 watching, nodes = start(PROXY, watcher), {PROXY: start(PROXY, proxy)}
 for host in BACK_ENDS:
@@ -112,7 +128,8 @@ for host in BACK_ENDS:
     nodes[host] = start(host, back_end)
 wait_for("the first list", lambda: listed() == BACK_ENDS)
 time.sleep(2)
-threading.Thread(target=send_requests, daemon=True).start()
+for port in [8000, 8001]:
+    threading.Thread(target=send_requests, args=[port], daemon=True).start()
 wait_for_all()
 
 drops_out("killed", 3, "DOWN", lambda: kill(nodes[3]))
@@ -127,15 +144,32 @@ drops_out("leave", 4, "(leaving|left)",
 nodes[4] = start(4, back_end)
 wait_for_all()
 
-written = (settings / "web.servers").stat().st_mtime_ns
-for number in [signal.SIGTERM, signal.SIGKILL] * 2:
-    nodes[PROXY].send_signal(number)
-    nodes[PROXY].wait(30)
-    nodes[PROXY] = start(PROXY, proxy)
-    wait_for_all()
-assert written == (settings / "web.servers").stat().st_mtime_ns, "a restart changed the list"
-drops_out("failed check after four restarts of the proxy's node", 2, "deleted", health.unlink)
+with keeps_lists("four restarts of the proxy's node"):
+    for number in [signal.SIGTERM, signal.SIGKILL] * 2:
+        nodes[PROXY].send_signal(number)
+        nodes[PROXY].wait(30)
+        nodes[PROXY] = start(PROXY, proxy)
+        wait_for_all()
+
+for number in [signal.SIGTERM, signal.SIGKILL]:
+    with keeps_lists(f"a restart of all back ends' nodes with {number.name}"):
+        for host in BACK_ENDS:
+            nodes[host].send_signal(number)
+        for host in BACK_ENDS:
+            nodes[host].wait(30)
+        time.sleep(1)
+        nodes.update({host: start(host, back_end) for host in BACK_ENDS})
+
+with keeps_lists("a gossip port that is blocked until the members have expired"):
+    lab.run(PROXY, "nft -f -", *(f"add rule ip lab cuts th {end} 7000 drop"
+                                 for end in ["sport", "dport"]))
+    wait_for("the expiry", lambda: (lab.folder / f"host-{PROXY}.log").read_text()
+             .count("no longer listed") == len(BACK_ENDS), 120)
+    lab.cut([])
+
+drops_out("silent node", 5, "DOWN", lambda: nodes[5].send_signal(signal.SIGSTOP))
+drops_out("failed check after all that", 2, "deleted", health.unlink)
 print(f"requests by status: {dict(outcomes)}")
-assert list(outcomes) == [200]
+assert set(outcomes) == {(8000, 200), (8001, 200)}
 watching.terminate()
 assert watching.wait(30) == 0

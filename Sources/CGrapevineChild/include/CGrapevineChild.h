@@ -14,14 +14,18 @@ static const int64_t grapevine_end_lease = -2;
 /// The control message that, minus a signal's number, sends that signal to the first process.
 static const int64_t grapevine_first_signal = -100;
 
+/// The report that the lease has ended before the command.
+static const uint8_t grapevine_lease_ended = 0;
+/// The report that the first process has exited by itself, while others still ran.
+static const uint8_t grapevine_leftovers_killed = 1;
+
 /// The file descriptors and time limits of a command.
 struct grapevine_command {
   /// Standard input, output and error.
   int standard_files[3];
   /// A stream socket for `int64_t` messages: one of those above, or a later end of the lease.
   ///
-  /// Closing it sends SIGKILL to the command. The supervisor writes one byte to it if the lease
-  /// ends before the command does.
+  /// Closing it sends SIGKILL to the command. The supervisor writes its reports to it.
   int control;
   /// The read end of a pipe that nobody writes to; closing its other end kills the command's group.
   int lifeline;

@@ -14,7 +14,7 @@ struct CommandSession: Sendable {
   var isTerminal: Bool = QueryOutput.standard.isTerminal
   var write: @Sendable ([UInt8]) throws -> Void = { try QueryOutput.standard.write($0) }
   /// Writes to the command's standard error.
-  var diagnose: @Sendable (String) -> Void = { OutputQueue.standardError.append($0) }
+  var diagnose: @Sendable (String) -> Void = Diagnostics.relay
 
   /// Checks the operands of `broadcast`, `ask` or `reach`, and returns the command's work.
   static func body(of command: Subcommand, _ options: CommandOptions) throws -> Body {
@@ -31,15 +31,17 @@ struct CommandSession: Sendable {
   /// The first signal cancels `body`, and a second one exits the process.
   static func run(
     _ options: CommandOptions,
-    logSink: (any LogSink)? = nil,
+    logSink: any LogSink = WarningSink { Diagnostics.warn($0.text) },
     job: ChildCommand? = nil,
     _ body: @escaping Body
   ) throws -> CInt {
     let forwarded = job == nil ? [] : [SIGQUIT, SIGPWR, SIGXCPU, SIGVTALRM, SIGIO]
     let signals = StopSignals.prepareForNode(also: forwarded)
-    let session = CommandSession(node: try options.node.start(logSink: logSink), options: options)
+    let keys = try options.node.keyFile.map(KeyFile.init)
+    let node = try options.node.start(keys: keys, logSink: logSink)
+    let session = CommandSession(node: node, options: options)
     defer { session.node.close() }
-    return try signals.run(for: job) {
+    return try signals.run(for: job, reloading: keys) {
       try await session.join()
       return try await body(session)
     } willStop: {

@@ -1,8 +1,7 @@
 internal import Grapevine
 internal import GrapevineCommandLine
-internal import GrapevineCore
 
-/// Writes the events of `grapevine lead`, and the node's log records about its election.
+/// Writes the events of `grapevine lead`, the node's warnings, and its records on the election.
 ///
 /// They go to standard error, because standard output belongs to the job.
 struct ElectionLog: Sendable {
@@ -10,22 +9,22 @@ struct ElectionLog: Sendable {
   let isJSON: Bool
 
   func report(_ event: String, _ text: String, _ fields: JSON) {
-    OutputQueue.standardError.append(line(event, text, fields))
+    Diagnostics.write(line(event, text, fields), as: event == "warning" ? .warning : .info)
   }
 
-  /// Renders a record, or returns nil if it has no bearing on the election.
+  func warn(about message: String, _ fields: JSON) {
+    report("warning", "warning: \(message)", fields.adding(["message": message]))
+  }
+
+  /// Renders a record, or returns nil if it is routine and has no bearing on the election.
   func line(for record: LogRecord) -> String? {
-    let details = record.fields.filter { $0.name != "ring" && $0.name != "election" }
-      .map { ($0.name, $0.value == "gossip.minorityWait" ? "--minority-wait" : $0.value) }
     // A minority concerns all rings, so its records name none.
-    let isAboutMinority = ["most members", "enough members"].contains(
-      where: record.message.hasPrefix
-    )
-    guard details.count < record.fields.count || isAboutMinority else { return nil }
-    let heading = (record.level > .info ? "\(record.level): " : "") + record.message
-    let text = ([heading] + details.map { "\($0): \($1)" }).joined(separator: "; ")
-    let fields = JSON.object(([("message", record.message)] + details).map { ($0, .string($1)) })
-    return line("\(record.level)", text.printable, fields)
+    let isAboutElection =
+      record.fields.contains { $0.name == "ring" || $0.name == "election" }
+      || record.message.hasPrefix("enough members")
+    guard isAboutElection || record.needsAttention else { return nil }
+    let heading = record.level > .info ? "\(record.level): " : ""
+    return line("\(record.level)", heading + record.text, record.json)
   }
 
   private func line(_ event: String, _ text: String, _ fields: JSON) -> String {
@@ -36,6 +35,6 @@ struct ElectionLog: Sendable {
 
 extension ElectionLog: LogSink {
   func log(_ record: LogRecord) {
-    if let line = line(for: record) { OutputQueue.standardError.append(line) }
+    if let line = line(for: record) { Diagnostics.write(line, as: record.level) }
   }
 }

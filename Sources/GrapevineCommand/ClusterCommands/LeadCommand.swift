@@ -81,14 +81,17 @@ struct LeadCommand: Sendable {
     if options.majoritySize != nil {
       command.lease = try ChildCommand.Lease(of: lock, stopPeriod: options.node.interval)
     }
+    let health = CommandHealth("job", election, on: session.node)
+    defer { withExtendedLifetime(health) {} }
     let alarm = Locked<Task<Void, any Error>?>(nil)
     defer { alarm.withLock { $0 }?.cancel() }
     let outcome = try await withTaskCancellationHandler { [command] in
       try await command.run()
     } onCancel: {
       log.report("stopping", "stopping the command", fields)
-      alarm.withLock { $0 = Task { try await reportSurvivors(fields) } }
+      alarm.withLock { $0 = Task { try await reportSurvivors(fields, health) } }
     }
+    if let warning = outcome.warning { log.warn(about: warning, fields) }
     let (status, isHeld) = (outcome.status, lock.isHeld)
     let isLost = outcome.hasLostLease || !isHeld
     if isLost, isHeld {
@@ -110,10 +113,11 @@ struct LeadCommand: Sendable {
     return isLost ? nil : status
   }
 
-  private func reportSurvivors(_ fields: JSON) async throws {
+  private func reportSurvivors(_ fields: JSON, _ health: CommandHealth) async throws {
     try await Task.sleep(for: options.stopTimeout + Self.killGrace)
     let message = "the command can't be killed: this host blocks the election until it has ended"
-    log.report("warning", "warning: \(message)", fields.adding(["message": message]))
+    health.show(message)
+    log.warn(about: message, fields)
   }
 
   private func announceLeaders(_ session: CommandSession, isLeading: () -> Bool) async {

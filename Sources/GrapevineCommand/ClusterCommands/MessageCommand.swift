@@ -43,7 +43,9 @@ struct MessageCommand: Sendable {
     }
     let lost = node.memberSummaries.filter { $0.isDown && audience.contains($0.id) }
     for name in lost.map({ ByteText.word($0.name) }) {
-      session.diagnose("grapevine: warning: \(name) has gone down, and may lack the message\n")
+      session.diagnose(
+        Diagnostics.warningPrefix + "\(name) has gone down, and may lack the message\n"
+      )
     }
     let count = audience.count - lost.count
     let text = "\(NumberText.bytes(payload.count)) reached \(count) member\(count == 1 ? "" : "s")"

@@ -3,7 +3,7 @@ internal import GrapevineCommandLine
 
 /// Has the local node run a command, through its control socket.
 struct ControlClient: PageSource {
-  /// The node isn't running or has gone away, which a restart can change.
+  /// The node isn't running or has no room, which can change.
   struct Unavailable: Error, CustomStringConvertible {
     let description: String
   }
@@ -30,10 +30,21 @@ struct ControlClient: PageSource {
     timeout: Duration?,
     receive: ([UInt8]) throws -> Void = QueryOutput.standard.write
   ) throws -> CInt {
+    try readReplies(on: send(verb, words), timeout: timeout, receive: receive)
+  }
+
+  /// Sends a request, and returns its connection.
+  func send(_ verb: ControlLine.Verb, _ words: [Argument]) throws -> File {
     let socket = try connect()
     let line = ControlLine(verb, [Argument(style.rawValue)] + words)
     // After any other error, the node's reply says why it has stopped reading.
-    guard socket.write(Array(line.text.utf8)) != EAGAIN else { throw silence(self.timeout) }
+    guard socket.write(Array(line.text.utf8)) != EAGAIN else { throw silence(timeout) }
+    return socket
+  }
+
+  func readReplies(on socket: File, timeout: Duration?, receive: ([UInt8]) throws -> Void) throws
+    -> CInt
+  {
     var (input, output): (InputLines, [UInt8]) = (InputLines(), [])
     while File.wait(for: POLLIN, on: socket.descriptor, atMost: timeout) {
       guard let bytes = socket.read() else {
@@ -46,7 +57,7 @@ struct ControlClient: PageSource {
         switch reply?.verb {
         case .part: output += word
         case .output: try receive(exchange(&output, with: []) + word)
-        case .diagnostic: OutputQueue.standardError.append(text)
+        case .diagnostic: Diagnostics.relay(text)
         case .exit: return CInt(text) ?? 1
         default: throw error(in: line)
         }
@@ -55,11 +66,12 @@ struct ControlClient: PageSource {
     throw silence(timeout ?? self.timeout)
   }
 
-  private func error(in line: InputLines.Line) -> CommandError {
+  private func error(in line: InputLines.Line) -> any Error {
     guard case .complete(let bytes) = line,
       let reason = try? JSON(text: String(decoding: bytes, as: UTF8.self)).string("error")
     else { return CommandError("\(displayName) is no control socket of a Grapevine node") }
-    return CommandError(reason)
+    return reason == ControlServer.fullText
+      ? Unavailable(description: reason) : CommandError(reason)
   }
 
   private func silence(_ time: Duration) -> Unavailable {

@@ -10,18 +10,18 @@ final class ControlConnection: Sendable {
   private let session: NodeSession
   private let server: ControlServer
   private let output: SessionOutput
+  private let interpreter: Interpreter
   private let activity: Locked<(idleSince: Instant, isBusy: Bool)>
 
   init(_ socket: File, _ session: NodeSession, server: ControlServer) {
     (self.socket, self.session, self.server) = (socket, session, server)
-    output = SessionOutput(since: session.start, isJSON: true) {
-      _ = writeAll(socket.descriptor, $0)
-    }
+    output = SessionOutput(since: session.start, isJSON: true, socket: socket)
+    interpreter = Self.makeInterpreter(session, print: output.emit)
     activity = Locked((MachineClock.now, false))
   }
 
   /// Since when the node has been waiting for the client; `never` while the client waits.
-  var idleSince: Instant { activity.withLock { $0.idleSince } }
+  var idleSince: Instant { interpreter.isAwaited ? .never : activity.withLock { $0.idleSince } }
 
   /// Whether the client expects a reply, even if the node is leaving.
   var isBusy: Bool { activity.withLock { $0.isBusy } }
@@ -32,23 +32,28 @@ final class ControlConnection: Sendable {
     _ = send(SessionLine(error: CommandError(reason)).rendered(isJSON: true))
   }
 
-  func disconnect() { shutdown(socket.descriptor, CInt(SHUT_RDWR)) }
+  /// Ends the connection at once, with a reason if the client has room for it.
+  func drop(_ reason: String) {
+    socket.offer(SessionLine(error: CommandError(reason)).rendered(isJSON: true))
+    disconnect()
+  }
+
+  private func disconnect() { shutdown(socket.descriptor, CInt(SHUT_RDWR)) }
 
   /// Blocks until the client is done.
   func run() {
-    let interpreter = makeInterpreter(print: output.emit)
     defer { disconnect() }
     defer { interpreter.unsubscribe() }
     var input = InputLines()
     while let bytes = socket.read() {
       for line in input.consume(bytes) {
         if let request = ControlLine(line) { return serve(request) }
-        guard execute(line, interpreter) else { return output.queue.flush() }
+        guard execute(line) else { return output.queue.flush() }
       }
     }
     // A client that was dropped or killed may not have finished its line.
     guard !isClosed else { return }
-    if input.finish().map({ execute($0, interpreter) }) != false {
+    if input.finish().map({ execute($0) }) != false {
       interpreter.waitForCalls()
       if interpreter.isSubscribed { File.wait(on: socket.descriptor) }
     }
@@ -57,15 +62,18 @@ final class ControlConnection: Sendable {
 
   private var isClosed: Bool { File.wait(on: socket.descriptor, atMost: .zero) }
 
-  private func makeInterpreter(print: @escaping @Sendable (SessionLine) -> Void) -> Interpreter {
-    Interpreter(session) { [session] line in
+  private static func makeInterpreter(
+    _ session: NodeSession,
+    print: @escaping @Sendable (SessionLine) -> Void
+  ) -> Interpreter {
+    Interpreter(session) { line in
       if ["set", "deleted"].contains(line.eventName) { session.output.emit(line) }
       print(line)
     }
   }
 
   /// Executes an instruction; returns false if that was `leave`.
-  private func execute(_ line: InputLines.Line, _ interpreter: Interpreter) -> Bool {
+  private func execute(_ line: InputLines.Line) -> Bool {
     output.queue.waitForRoom()
     interpreter.execute(line) { instruction in
       if case .answer(let topic, _) = instruction,
@@ -112,11 +120,12 @@ extension ControlConnection {
     let print: @Sendable (SessionLine) -> Void = { [self] line in
       if style == .json { try? write(Array(line.rendered(isJSON: true).utf8)) }
     }
+    let interpreter = Self.makeInterpreter(session, print: print)
     var status = 0
     switch (verb, words.count) {
     case (.set, 2):
-      try makeInterpreter(print: print).execute(.set(key: words[0].text(), value: words[1].bytes))
-    case (.delete, 1): try makeInterpreter(print: print).execute(.delete(key: words[0].text()))
+      try interpreter.execute(.set(key: words[0].text(), value: words[1].bytes))
+    case (.delete, 1): try interpreter.execute(.delete(key: words[0].text()))
     case (.leave, 0):
       session.leave()
       print(try waitForLeave())
@@ -162,9 +171,10 @@ extension ControlConnection {
     return startTask { try await body(client) }
   }
 
+  /// Sends lists to a watcher, and shows its problems until it stops sending.
   private func followValues(of key: String, after count: Int, isJSON: Bool) -> Task<Void, Never> {
     session.startup.wait()
-    let lists = ValueLists(
+    let lists = ValueFeed(
       node: session.node,
       key: key,
       isJSON: isJSON,
@@ -172,10 +182,18 @@ extension ControlConnection {
       needsPeer: session.hasMissedSeeds,
       previousCount: count
     )
-    return startTask { [self] in
-      try await lists.follow(write)
+    let task = startTask { [self] in
+      try await lists.follow(write) { reply(.diagnostic, "\(Diagnostics.warningPrefix)\($0)\n") }
       return 0
     }
+    let health = CommandHealth("watch", key, on: session.node)
+    var input = InputLines()
+    while let bytes = socket.read() {
+      for line in input.consume(bytes).compactMap(ControlLine.init) where line.verb == .problem {
+        health.show(line.words[0] == "" ? nil : "\(line.words[0])")
+      }
+    }
+    return task
   }
 
   private func startTask(_ body: @escaping @Sendable () async throws -> CInt) -> Task<Void, Never> {

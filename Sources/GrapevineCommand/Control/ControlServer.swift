@@ -9,6 +9,9 @@ final class ControlServer: Sendable {
   static let clientLimit: Int = 128
   /// How long a client must have been idle to be dropped.
   private static let idleTime: Duration = .seconds(1)
+  /// How long a client waits for room, which is less than a command's default timeout.
+  private static let patience: Duration = .seconds(3)
+  static let fullText: String = "the node already serves \(clientLimit) commands"
 
   private let path: String
   private let listener: File
@@ -48,9 +51,13 @@ final class ControlServer: Sendable {
 
   func serve(_ session: NodeSession) throws {
     try NativeThread.start(name: "control") { [self] in
-      while true {
+      while File.wait(for: POLLIN, on: listener.descriptor) {
+        // The clients in the backlog wait at the same time, so they share a deadline.
+        let deadline = MachineClock.now + Self.patience
         do {
-          try admit(File(accept(listener.descriptor, nil, nil)), to: session)
+          repeat {
+            try admit(File(accept(listener.descriptor, nil, nil)), to: session, until: deadline)
+          } while File.wait(for: POLLIN, on: listener.descriptor, atMost: .zero)
         } catch {
           // The process has run out of descriptors or threads.
           MachineClock.sleep(.milliseconds(100))
@@ -72,14 +79,12 @@ final class ControlServer: Sendable {
     _ = clients.wait(atMost: OutputQueue.patience) { $0.contains(where: \.isBusy) ? nil : true }
   }
 
-  private func admit(_ socket: File, to session: NodeSession) throws {
+  private func admit(_ socket: File, to session: NodeSession, until deadline: Instant) throws {
     let client = ControlConnection(socket, session, server: self)
     guard Self.isOwner(socket) else {
       return client.refuse("permission denied: only the node's user may use \(Argument(path))")
     }
-    guard makeRoom() else {
-      return client.refuse("the node already serves \(Self.clientLimit) commands")
-    }
+    guard makeRoom(until: deadline) else { return client.refuse(Self.fullText) }
     try clients.withLock { list in
       try NativeThread.start(name: "client") { [clients] in
         client.run()
@@ -90,16 +95,20 @@ final class ControlServer: Sendable {
   }
 
   /// Returns whether there is room for a client, after waiting for one to finish or become idle.
-  private func makeRoom() -> Bool {
+  private func makeRoom(until deadline: Instant) -> Bool {
     func hasRoom(_ list: inout [ControlConnection]) -> Bool? {
       guard list.count >= Self.clientLimit else { return true }
       guard let index = list.indices.min(by: { list[$0].idleSince < list[$1].idleSince }),
         MachineClock.now.duration(since: list[index].idleSince) >= Self.idleTime
       else { return nil }
-      list.remove(at: index).disconnect()
+      list.remove(at: index).drop("\(Self.fullText), and has dropped this idle client")
       return true
     }
-    return (0..<3).contains { _ in clients.wait(atMost: Self.idleTime, until: hasRoom) == true }
+    repeat {
+      let time = min(Self.idleTime, deadline.duration(since: MachineClock.now))
+      if clients.wait(atMost: time, until: hasRoom) == true { return true }
+    } while MachineClock.now < deadline
+    return false
   }
 
   /// Returns whether the client runs as this user or as root, whatever the file's mode has become.

@@ -12,12 +12,27 @@ struct KeyCheck: Sendable, Equatable {
   /// How many characters of a failed command's output are shown.
   private static let outputLimit: Int = 200
 
+  /// Decides on a check's health: by its first run, and later by several in a row.
+  struct Results {
+    let runCount: Int
+    private(set) var isHealthy: Bool?
+    private(set) var contraryCount: Int = 0
+
+    mutating func record(hasPassed: Bool) {
+      contraryCount = hasPassed == isHealthy ? 0 : contraryCount + 1
+      if isHealthy == nil || contraryCount == runCount {
+        (isHealthy, contraryCount) = (hasPassed, 0)
+      }
+    }
+  }
+
   /// Repeats the check until the node has left, and prints each change of its result.
   func run(in session: NodeSession) async {
     var child = ChildCommand(shell: command, stopTimeout: .zero)
     child.variables = ["GRAPEVINE_NODE": session.node.name]
     let (timeout, pause) = (session.options.checkTimeout, session.options.checkInterval)
-    var hasPassed: Bool?
+    var results = Results(runCount: session.options.checkRunCount)
+    let health = CommandHealth("check", key, on: session.node)
     while session.node.status == .active {
       await withTaskGroup(of: String?.self) { [child] group in
         group.addTask { await Self.failure(of: child) }
@@ -28,8 +43,10 @@ struct KeyCheck: Sendable, Equatable {
         // Publish before the group waits for the command, which may be stuck in the kernel.
         let failure = await group.next() ?? nil
         group.cancelAll()
-        let before = exchange(&hasPassed, with: failure == nil)
-        if before != hasPassed { publish(failure, wasSet: before == true, in: session) }
+        let before = results.isHealthy
+        results.record(hasPassed: failure == nil)
+        if failure != nil || results.isHealthy == true { health.show(failure) }
+        if before != results.isHealthy { publish(failure, wasSet: before == true, in: session) }
         if before == nil { session.startup.finishCheck() }
       }
       try? await Task.sleep(for: pause)

@@ -12,9 +12,13 @@ struct WatchCommand: Sendable {
   private let latest: Locked<[UInt8]?> = Locked(nil)
   private let wakeUps: (stream: AsyncStream<Void>, continuation: AsyncStream<Void>.Continuation) =
     AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
+  /// What is wrong with the command, and the connection to the node that shows it.
+  private let health: Locked<(problem: String?, node: File?)> = Locked((nil, nil))
 
   /// The pause before a failed run is repeated, which doubles with each failure.
   private static let retryDelays: ClosedRange<Duration> = .seconds(1) ... .seconds(30)
+  /// How long a run lasts until the first warning; each further one comes after twice the time.
+  private static let stuckTime: Duration = .seconds(10)
   /// The pause between attempts to reach a node that is restarting.
   private static let reconnectDelay: Duration = .milliseconds(250)
 
@@ -55,14 +59,14 @@ struct WatchCommand: Sendable {
   private func watch(_ session: CommandSession) async throws -> CInt {
     let settledAt = MachineClock.now + options.node.joinTimeout
     async let _: Void = runCommands()
-    try await ValueLists(
+    try await ValueFeed(
       node: session.node,
       key: options.keys[0],
       isJSON: options.isJSON,
       settledAt: settledAt,
       needsPeer: session.node.liveMemberCount == 1
     )
-    .follow(update)
+    .follow(update, warn: Diagnostics.warn)
     try session.checkNameConflict()
     return 0
   }
@@ -73,13 +77,15 @@ struct WatchCommand: Sendable {
     while true {
       do {
         let count = latest.withLock { $0 }?.count { $0 == UInt8(ascii: "\n") } ?? 0
-        let words = [options.keys[0], "\(count)"].map { Argument($0) }
-        _ = try client.request(.values, words, timeout: nil) { list in
+        let socket = try client.send(.values, [options.keys[0], "\(count)"].map { Argument($0) })
+        defer { health.withLock { $0.node = nil } }
+        _ = try client.readReplies(on: socket, timeout: nil) { list in
           hasWarned = false
+          updateHealth { $0.node = socket }
           update(list)
         }
       } catch let error as ControlClient.Unavailable {
-        if !exchange(&hasWarned, with: true) { warn("\(error); retrying") }
+        if !exchange(&hasWarned, with: true) { Diagnostics.warn("\(error); retrying") }
       }
       MachineClock.sleep(Self.reconnectDelay)
     }
@@ -98,12 +104,14 @@ struct WatchCommand: Sendable {
       guard let list = latest.withLock({ $0 }), list != applied else { continue }
       retry?.cancel()
       do {
-        let status = try await command.run(input: list).status
+        let outcome = try await runCommand(on: list)
+        let status = outcome.status
         guard status == 0 else { throw CommandError("the command exited with status \(status)") }
+        report(outcome.warning)
         (applied, delay) = (list, Self.retryDelays.lowerBound)
       } catch {
         guard !Task.isCancelled else { return }
-        warn("\(error); it runs again in \(delay.text)")
+        report("\(error); it runs again in \(delay.text)")
         retry = Task { [delay] in
           try await Task.sleep(for: delay)
           wakeUps.continuation.yield()
@@ -113,7 +121,29 @@ struct WatchCommand: Sendable {
     }
   }
 
-  private func warn(_ text: String) {
-    OutputQueue.standardError.append("grapevine: warning: \(text)\n")
+  /// Runs the command once, and warns for as long as it is stuck.
+  private func runCommand(on list: [UInt8]) async throws -> ChildCommand.Outcome {
+    async let _: Void = {
+      var (time, pause): (Duration, Duration) = (.zero, Self.stuckTime)
+      while (try? await Task.sleep(for: pause)) != nil {
+        time += pause
+        pause = time
+        report("the command has run for over \(time.text), and holds up later lists")
+      }
+    }()
+    return try await command.run(input: list)
+  }
+
+  /// Prints a problem and shows it on the node; nil takes it back.
+  private func report(_ problem: String?) {
+    problem.map(Diagnostics.warn)
+    updateHealth { $0.problem = problem }
+  }
+
+  private func updateHealth(_ change: (inout (problem: String?, node: File?)) -> Void) {
+    health.withLock { health in
+      change(&health)
+      health.node?.offer(ControlLine(.problem, [Argument(health.problem ?? "")]).text)
+    }
   }
 }

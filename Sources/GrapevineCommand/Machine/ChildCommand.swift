@@ -60,6 +60,13 @@ struct ChildCommand: Sendable {
     let output: [UInt8]
     /// Whether the lease ended before the program did.
     let hasLostLease: Bool
+    /// Whether the program left processes behind, which were killed.
+    let hadLeftovers: Bool
+
+    var warning: String? {
+      guard hadLeftovers else { return nil }
+      return "killed processes that the command left behind: start daemons with a service manager"
+    }
   }
 
   /// Returns the descriptors that this process has inherited; call it before opening any.
@@ -71,8 +78,7 @@ struct ChildCommand: Sendable {
   /// Returns whether the program can be run, and otherwise says so on standard error.
   func checkExecutable() -> Bool {
     guard !isExecutable else { return true }
-    let text = "grapevine: “\(commandLine[0])” is no program that can be run\n"
-    OutputQueue.standardError.append(text)
+    Diagnostics.fail("“\(commandLine[0])” is no program that can be run")
     return false
   }
 
@@ -212,13 +218,18 @@ struct ChildCommand: Sendable {
   }
 
   private static func wait(_ process: pid_t, _ control: File, output: [UInt8]) -> Outcome {
-    var (status, hasLostLease): (CInt, Bool) = (0, false)
+    var (status, reports): (CInt, [UInt8]) = (0, [])
     while waitpid(process, &status, 0) < 0 && errno == EINTR {}
     // If that process was killed, its partner must still end the program.
     control.killCommand()
-    while control.read() != nil { hasLostLease = true }
+    while let bytes = control.read() { reports += bytes }
     status = status & 0x7F == 0 ? status >> 8 & 0xFF : 128 + status & 0x7F
-    return Outcome(status: status, output: output, hasLostLease: hasLostLease)
+    return Outcome(
+      status: status,
+      output: output,
+      hasLostLease: reports.contains(grapevine_lease_ended),
+      hadLeftovers: reports.contains(grapevine_leftovers_killed)
+    )
   }
 }
 

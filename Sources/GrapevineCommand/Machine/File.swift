@@ -41,6 +41,11 @@ final class File: Sendable {
     return nil
   }
 
+  /// Sends a short message on a socket, unless that would block.
+  func offer(_ text: String) {
+    _ = Glibc.send(descriptor, text, text.utf8.count, CInt(MSG_NOSIGNAL | MSG_DONTWAIT))
+  }
+
   /// Waits for `events`, an error or a closed peer; returns false if the time is up first.
   @discardableResult
   static func wait(for events: CInt = 0, on descriptor: CInt, atMost limit: Duration? = nil) -> Bool

@@ -3,19 +3,21 @@ internal import GrapevineCommandLine
 
 #if Encryption
   internal import GrapevineEncryption
-#endif
 
-/// Loads the `--key-file`, which has one key per line.
-///
-/// The first key is used to encrypt.
-enum KeyFile {
-  /// The maximum number of bytes to read, in case the path is an endless device.
-  private static let sizeLimit = 65_536
+  /// The keys of a `--key-file`, which has one on each line; the first is used to encrypt.
+  struct KeyFile: Sendable {
+    /// The maximum number of bytes to read, in case the path is an endless device.
+    private static let sizeLimit: Int = 65_536
 
-  static func sealer(from path: String) throws -> any PacketSealer {
-    #if Encryption
-      let bytes = try readBytes(path, atMost: sizeLimit)
-      return try CommandError.explaining("the key file “\(Argument(path))” can't be used") {
+    private let path: String
+    private let keys: [SealingKey]
+    private let keyring: Keyring
+
+    init(_ path: String) throws {
+      self.path = path
+      let bytes = try readBytes(path, atMost: Self.sizeLimit)
+      let failure = "the key file “\(Argument(path))” can't be used"
+      (keys, keyring) = try CommandError.explaining(failure) {
         let lines = try TextEncoding.read(bytes)
           .split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
         let keys = try zip(1..., lines.map { $0.prefix { $0 != "#" } })
@@ -26,13 +28,43 @@ enum KeyFile {
         guard let first = keys.first else {
           throw CommandError("it has no key: openssl rand -hex 32 makes one")
         }
-        return try Keyring(first, others: Array(keys.dropFirst()))
+        return (keys, try Keyring(first, others: Array(keys.dropFirst())))
       }
-    #else
+    }
+
+    var sealer: (any PacketSealer)? { keyring }
+
+    /// Reads the file again, and says what came of it; a bad file changes nothing.
+    func reload() {
+      do {
+        let (wanted, old) = (try KeyFile(path).keys, keyring.keys)
+        let obsolete = old.all.filter { !wanted.map(\.id).contains($0) }
+        // This order keeps the keyring within its limit.
+        for id in obsolete where id != old.primary { try keyring.remove(id) }
+        for key in wanted {
+          if !old.all.contains(key.id) { try keyring.add(key) }
+          guard key.id == wanted[0].id else { continue }
+          try keyring.use(key.id)
+          if obsolete.contains(old.primary) { try keyring.remove(old.primary) }
+        }
+        Diagnostics.write("grapevine: reloaded the key file: \(keyring)\n", as: .info)
+      } catch {
+        Diagnostics.fail("\(error); the node continues with the \(keyring)")
+      }
+    }
+  }
+#else
+  /// Refuses a `--key-file`.
+  struct KeyFile: Sendable {
+    let sealer: (any PacketSealer)? = nil
+
+    init(_ path: String) throws {
       throw UsageError(
         "--key-file needs a build with encryption: "
           + "swift build -c release --static-swift-stdlib --traits Encryption --product grapevine"
       )
-    #endif
+    }
+
+    func reload() {}
   }
-}
+#endif

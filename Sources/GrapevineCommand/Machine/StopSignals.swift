@@ -7,7 +7,9 @@ internal import GrapevineCore
 package struct StopSignals: Sendable {
   private let set: sigset_t
 
-  private static let stops: [CInt] = [SIGHUP, SIGINT, SIGTERM]
+  /// The requests to stop; a service has no terminal to lose, so there SIGHUP asks for a reload.
+  private static let stops: [CInt] =
+    [SIGINT, SIGTERM] + (ServiceManager.isInCharge ? [] : [SIGHUP])
   /// How soon after a signal another one is part of the same request.
   ///
   /// timeout(1) and sudo(8) signal both a process and its group.
@@ -20,7 +22,7 @@ package struct StopSignals: Sendable {
   package init(also others: [CInt] = []) {
     var set = sigset_t()
     sigemptyset(&set)
-    for signal in Self.stops + others where !SignalWatch.isIgnored(signal) {
+    for signal in [SIGHUP, SIGINT, SIGTERM] + others where !SignalWatch.isIgnored(signal) {
       sigaddset(&set, signal)
     }
     pthread_sigmask(SIG_BLOCK, &set, nil)
@@ -45,12 +47,17 @@ package struct StopSignals: Sendable {
   /// Calls `stop` on the first request to stop, and ends the process on the second.
   ///
   /// All other signals go to `job`, and the process doesn't end before the job has.
-  func handle(for job: ChildCommand? = nil, _ stop: @escaping @Sendable (CInt) -> Void) throws {
+  func handle(
+    for job: ChildCommand? = nil,
+    reloading keys: KeyFile?,
+    _ stop: @escaping @Sendable (CInt) -> Void
+  ) throws {
     try NativeThread.start(name: "signals") {
       var firstAt: Instant?
       while true {
         let signal = next()
         if !Self.stops.contains(signal) {
+          if signal == SIGHUP { keys?.reload() }
           job?.signal(signal)
         } else if let firstAt {
           // A terminal that closes isn't impatient, and it sends SIGHUP more than once.
@@ -68,13 +75,14 @@ package struct StopSignals: Sendable {
   /// Runs `body`, which the first signal cancels after `willStop`; returns the exit status.
   func run(
     for job: ChildCommand? = nil,
+    reloading keys: KeyFile? = nil,
     _ body: @escaping @Sendable () async throws -> CInt,
     willStop: @escaping @Sendable () -> Void = {},
     finally: @escaping @Sendable () async -> Void = {}
   ) throws -> CInt {
     let (signal, outcome) = (Locked<CInt?>(nil), Locked<Result<CInt, any Error>?>(nil))
     let work = Task { try await body() }
-    try handle(for: job) { number in
+    try handle(for: job, reloading: keys) { number in
       signal.withLock { $0 = number }
       willStop()
       work.cancel()

@@ -12,6 +12,9 @@ final class Interpreter: Sendable {
     var callCount: Int = 0
   }
 
+  /// The most messages and questions in progress; the next instruction of that kind waits.
+  static let callLimit: Int = 64
+
   private let session: NodeSession
   private let emit: @Sendable (SessionLine) -> Void
   private let state: Locked<State> = Locked(State())
@@ -24,6 +27,9 @@ final class Interpreter: Sendable {
 
   /// Whether `listen` or `answer` may still print lines.
   var isSubscribed: Bool { state.withLock { !$0.tokens.isEmpty } }
+
+  /// Whether the source waits for lines, although it sends nothing.
+  var isAwaited: Bool { isSubscribed || state.withLock { $0.callCount > 0 } }
 
   /// Blocks until each `send` and `ask` has printed its result.
   func waitForCalls() { state.wait { $0.callCount == 0 ? () : nil } }
@@ -55,24 +61,25 @@ final class Interpreter: Sendable {
       emit(SessionLine("set", Entry(key: key, value: value, version: version), of: node.id))
     case .delete(let key):
       guard try node.entry(of: unchecked(key), member: node.name) != nil else {
-        throw UsageError("this node has no key “\(key)”")
+        throw UsageError("this node has no key “\(Argument(key))”")
       }
       emit(SessionLine(deleted: key, version: try node.delete(key), of: node.id))
     case .members: emit(try SessionLine(membersOf: node))
     case .show(let name, let key): try show(name, key)
     case .listen(let topic): try listen(to: topic)
     case .broadcast(let topic, let payload):
-      try node.broadcast(topic, payload)
-      let size = payload.count
-      emit(SessionLine("broadcast", topic: topic, NumberText.bytes(size), ["size": size]))
+      startCall { [node, size = payload.count] in
+        try await node.broadcast(topic, payload, timeout: .seconds(10))
+        return SessionLine("broadcast", topic: topic, NumberText.bytes(size), ["size": size])
+      }
     case .send(let name, let topic, let payload):
       startCall { [node] in
-        try await node.send(topic, payload, to: name, whenFull: .fail)
+        try await node.send(topic, payload, to: name)
         return SessionLine("sent", topic: topic, "taken by \(ByteText.word(name))", ["name": name])
       }
     case .ask(let topic, let payload):
       startCall { [node, emit] in
-        let answers = try await node.ask(topic, payload, whenFull: .fail)
+        let answers = try await node.ask(topic, payload)
         for await answer in answers { emit(SessionLine("answer", answer)) }
         return SessionLine(asked: answers, on: topic)
       }
@@ -84,7 +91,7 @@ final class Interpreter: Sendable {
       state.withLock { $0.tokens.append(token) }
       emit(SessionLine("answering", ByteText.word(topic), ["topic": topic]))
     case .metrics: emit(SessionLine(metrics: node.counters))
-    case .prometheus: emit(SessionLine(prometheus: node.metrics))
+    case .prometheus: emit(SessionLine(prometheusOf: node))
     case .leave: session.leave()
     case .help: emit(.help)
     }
@@ -112,6 +119,7 @@ final class Interpreter: Sendable {
 
   /// Starts `call` on the current thread, so that messages are sent in the order of the lines.
   private func startCall(_ call: @escaping @Sendable () async throws -> SessionLine) {
+    state.wait { $0.callCount < Self.callLimit ? () : nil }
     state.withLock { $0.callCount += 1 }
     Task.immediate {
       do {

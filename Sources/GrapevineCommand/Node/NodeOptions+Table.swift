@@ -120,6 +120,8 @@ extension NodeOptions {
       .duration(\.checkInterval, "10ms..24h", "500ms or 10s"),
     Row("--check-timeout TIME", "How long such a command may run before it counts as failed.")
       .duration(\.checkTimeout, "10ms..24h", "500ms or 10s"),
+    Row("--check-runs N", "How many runs in a row must agree before the key comes or goes.")
+      .count(\.checkRunCount, 1...1_000),
     Row(
       "--state STATE",
       "The node's part in sharding: a participant owns keys, a viewer doesn't."
@@ -128,9 +130,13 @@ extension NodeOptions {
     Row(
       "--status-page WHO",
       "Who can read members, keys and values by HTTP on the node's port: off (nobody), local "
-        + "(this machine) or network (all who reach the port)."
+        + "(this machine) or network (all who reach the port). metrics is like local, but all "
+        + "can read /metrics and the probes."
     )
-    .choice(\.statusPage, ["off": .off, "local": .local, "network": .network]),
+    .choice(
+      \.statusPage,
+      ["off": .off, "local": .local, "metrics": .metrics, "network": .network]
+    ),
     Row("--page-host NAME", "A host name under which a network page answers. Repeat it for more.")
       .accepts("a host name without a port") { $0.pageHosts.append(try $1.text()) }.repeatable,
     Row("--show-encrypted", "Lets the status page show an encrypted cluster, unencrypted.")

@@ -31,6 +31,7 @@ struct NodeOptions: OptionTarget, Sendable, Equatable {
   var checks: [KeyCheck] = []
   var checkInterval: Duration = .seconds(1)
   var checkTimeout: Duration = .seconds(5)
+  var checkRunCount: Int = 3
 
   /// The defaults for a temporary node, which joins only while one command runs.
   static let temporaryNode = NodeOptions(
@@ -120,18 +121,17 @@ extension NodeOptions {
     configuration.gossip.interval = interval
     configuration.gossip.minorityWait = minorityWait
     configuration.gossip.fastDetection = !disablesFastDetection
-    // Disable logging, because the session prints events itself.
-    configuration.logSink = nil
     return configuration
   }
 
-  func start(logSink: (any LogSink)? = nil, isReady: (@Sendable (Node) -> Bool)? = nil) throws
+  func start(keys: KeyFile?, logSink: any LogSink, isReady: (@Sendable (Node) -> Bool)? = nil)
+    throws
     -> Node
   {
     var configuration = configuration
     configuration.logSink = logSink
     configuration.isReady = isReady
-    configuration.sealer = try keyFile.map(KeyFile.sealer)
+    configuration.sealer = keys?.sealer
     do {
       return try Node(configuration)
     } catch {
@@ -152,7 +152,7 @@ extension NodeOptions {
   /// Returns nil if the page is off, or if it is `local` and the node doesn't listen on loopback.
   func pageURL(bound: Endpoint, advertised: Endpoint) -> String? {
     guard statusPage != .off else { return nil }
-    guard statusPage == .local else { return "http://\(advertised)/" }
+    guard statusPage != .network else { return "http://\(advertised)/" }
     guard bound.isUnspecified else { return bound.isLoopback ? "http://\(bound)/" : nil }
     return "http://\(bind.contains("[") ? "[::1]" : "127.0.0.1"):\(bound.port)/"
   }

@@ -27,6 +27,7 @@ final class NodeSession: Sendable {
   let output: SessionOutput
   let startup: Startup
   let start: Instant = MachineClock.now
+  private let keys: KeyFile?
   private let state: Locked<State> = Locked(State())
 
   /// Runs a node until it has left.
@@ -54,8 +55,11 @@ final class NodeSession: Sendable {
   private init(_ options: NodeOptions) throws {
     self.options = options
     startup = Startup(checkCount: options.checks.count)
-    node = try options.start { [startup] _ in startup.isReady }
-    output = SessionOutput(since: start, isJSON: options.isJSON) { _ = writeAll(STDOUT_FILENO, $0) }
+    output = SessionOutput(since: start, isJSON: options.isJSON)
+    keys = try options.keyFile.map(KeyFile.init)
+    node = try options.start(keys: keys, logSink: WarningSink(emit: output.emit)) { [startup] _ in
+      startup.isReady
+    }
   }
 
   var hasFailed: Bool { state.withLock { $0.hasFailed } }
@@ -89,7 +93,7 @@ extension NodeSession {
     }
     if !options.handlers.isEmpty, options.keyFile == nil {
       let text = "anyone who reaches \(node.address) can run the commands of --on: use --key-file"
-      emit(SessionLine("warning", text, ["warning": text]))
+      emit(SessionLine(warning: text))
     }
     if StandardInput.isTerminal, !options.isJSON { emit(.help) }
     let notices = node.events()
@@ -98,7 +102,7 @@ extension NodeSession {
       for entry in member.entries { emit(SessionLine("set", entry, of: member.id)) }
     }
     Task { await follow(notices) }
-    try signals.handle { [self] number in
+    try signals.handle(reloading: keys) { [self] number in
       let name = StopSignals.name(number)
       let text = "on \(name); a second signal ends the process at once"
       emit(SessionLine("stopping", text, ["signal": name]))

@@ -88,8 +88,8 @@ extension SessionLine {
   }
 
   /// Creates the output of `prometheus`: all metrics in the Prometheus text format.
-  init(prometheus metrics: NodeMetrics) {
-    let text = metrics.prometheusText()
+  init(prometheusOf node: Node) {
+    let text = String(decoding: node.statusPageResponse(for: "/metrics").body, as: UTF8.self)
     self.init("metrics", "in the Prometheus text format", ["prometheus": text])
     details = text.split(separator: "\n").map(String.init)
   }

@@ -12,9 +12,22 @@ struct SessionLine: Sendable {
   let fields: JSON
   /// Extra lines that text output prints below the first line.
   var details: [String] = []
+  /// The priority in the journal.
+  private(set) var level: LogLevel
 
   init(_ eventName: String, _ text: String, _ fields: JSON) {
     (self.eventName, self.text, self.fields) = (eventName, text, fields)
+    level =
+      switch eventName {
+      case "error", "conflict": .error
+      case "down", "unhealthy", "failed", "missed", "unreached", "alone": .warning
+      default: .info
+      }
+  }
+
+  init(warning text: String, _ fields: JSON = [:], level: LogLevel = .warning) {
+    self.init("warning", text, fields.adding(["warning": text, "level": "\(level)"]))
+    self.level = level
   }
 
   /// Renders the line with `time`, the time since startup, as its timestamp.
@@ -24,7 +37,7 @@ struct SessionLine: Sendable {
     guard !isJSON else {
       return head.adding(fields).withCommonFields(event: eventName).printableLine + "\n"
     }
-    let word = Self.displayName(for: eventName)
+    let word = level > .info ? Self.displayName(for: eventName) : eventName
     let detailLines = details.map { String(repeating: " ", count: 22) + $0 + "\n" }
     return "\(seconds.fixed(3).rightAligned(to: 9))  \(word.padded(to: 9))  \(text)\n"
       + detailLines.joined()
@@ -58,8 +71,12 @@ extension SessionLine {
       let silence = node.metrics.peers.first { $0.id == id }?.silence
       let lastHeard = silence.map { ", last heard \($0.seconds.fixed(1)) s ago" } ?? ""
       let detection = node.detection(of: id)
-      let fields = fields.adding(["silence": silence.map(Self.rounded), "by": detection?.rawValue])
-      self.init("down", name + (detection == .exit ? ", its process has ended" : lastHeard), fields)
+      let fields = fields.adding(["silence": silence.map(Self.rounded), "by": detection?.name])
+      let causes: [Detection?: String] = [
+        .exit: ", its process has ended", .history: ", since before this node heard of it",
+      ]
+      self.init("down", name + (causes[detection] ?? lastHeard), fields)
+      if detection == .history { level = .info }
     case .up: self.init("up", "\(name) is live again", fields)
     case .expired: self.init("expired", "\(name) is no longer listed", fields)
     case .replaced(let old, by: _):

@@ -1,3 +1,4 @@
+internal import Glibc
 internal import GrapevineCommandLine
 internal import GrapevineCore
 internal import GrapevineTransport
@@ -8,9 +9,17 @@ final class SessionOutput: Sendable {
   private let render: @Sendable (SessionLine) -> String
   private let isFinished: Locked<Bool> = Locked(false)
 
-  init(since start: Instant, isJSON: Bool, write: @escaping @Sendable ([UInt8]) -> Void) {
-    render = { $0.rendered(after: MachineClock.now.duration(since: start), isJSON: isJSON) }
-    queue = OutputQueue(write) { [render] in render(SessionLine(droppedCount: $0)) }
+  /// Creates the output to a client's socket, or else to standard output.
+  init(since start: Instant, isJSON: Bool, socket: File? = nil) {
+    render = { line in
+      let text = line.rendered(after: MachineClock.now.duration(since: start), isJSON: isJSON)
+      return socket == nil ? ServiceManager.marked(text, as: line.level, for: STDOUT_FILENO) : text
+    }
+    queue = OutputQueue {
+      _ = writeAll(socket?.descriptor ?? STDOUT_FILENO, $0)
+    } notice: { [render] in
+      render(SessionLine(droppedCount: $0))
+    }
   }
 
   func emit(_ line: SessionLine) {

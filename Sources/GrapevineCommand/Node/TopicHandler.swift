@@ -19,7 +19,8 @@ struct TopicHandler: Sendable, Equatable {
     -> Task<Void, Never>
   {
     let (name, messages) = (node.name, try node.messages(topic))
-    try node.answer(topic) { try await handle($0, as: "question", on: name, timeout, log) }
+    let health = CommandHealth("handler", topic, on: node)
+    try node.answer(topic) { try await handle($0, as: "question", on: name, timeout, log, health) }
     return Task {
       var (deadline, droppedCount) = (Instant.never, 0)
       for await notice in messages {
@@ -28,7 +29,7 @@ struct TopicHandler: Sendable, Equatable {
         case .missed(let count): log.emit(SessionLine(missed: count, on: topic))
         case .message where MachineClock.now >= deadline: droppedCount += 1
         case .message(let message):
-          _ = try? await handle(message, as: "message", on: name, timeout, log)
+          _ = try? await handle(message, as: "message", on: name, timeout, log, health)
         }
       }
       guard droppedCount > 0 else { return }
@@ -41,7 +42,8 @@ struct TopicHandler: Sendable, Equatable {
     as kind: String,
     on node: String,
     _ timeout: Duration,
-    _ log: SessionOutput
+    _ log: SessionOutput,
+    _ health: CommandHealth
   ) async throws -> [UInt8] {
     let variables = [
       "GRAPEVINE_TOPIC": topic, "GRAPEVINE_SENDER": message.sender.name, "GRAPEVINE_NODE": node,
@@ -50,12 +52,18 @@ struct TopicHandler: Sendable, Equatable {
     let sender = "\(kind) of \(ByteText.word(message.sender.name))"
     do {
       let use: ChildCommand.OutputUse = kind == "question" ? .answer : .log
-      let output = try await run(on: message.payload, as: use, variables, timeout)
+      let outcome = try await run(on: message.payload, as: use, variables, timeout)
+      let output = Array(outcome.output.prefix(ClusterMessage.payloadSizeLimit))
+      health.show(outcome.warning)
+      if let warning = outcome.warning {
+        log.emit(SessionLine(warning: "\(ByteText.word(topic)): \(warning)", ["topic": topic]))
+      }
       let text = "\(sender), output \(ByteText.formatted(output, limit: 100))"
       let fields = message.sender.fields.adding(output.fields)
       log.emit(SessionLine("handled", topic: topic, text, fields))
       return output
     } catch {
+      health.show("\(error)")
       let fields = message.sender.fields.adding(["reason": "\(error)"])
       log.emit(SessionLine("failed", topic: topic, "\(sender): \(error)", fields))
       throw error
@@ -68,7 +76,7 @@ struct TopicHandler: Sendable, Equatable {
     _ variables: [String: String],
     _ timeout: Duration
   )
-    async throws -> [UInt8]
+    async throws -> ChildCommand.Outcome
   {
     let limit = ClusterMessage.payloadSizeLimit
     var child = ChildCommand(shell: command, stopTimeout: Self.stopTimeout)
@@ -90,6 +98,6 @@ struct TopicHandler: Sendable, Equatable {
     guard outcome.status == 0 else {
       throw CommandError("the command exited with status \(outcome.status)")
     }
-    return Array(outcome.output.prefix(limit))
+    return outcome
   }
 }

@@ -1,5 +1,6 @@
 internal import Grapevine
 internal import GrapevineCommandLine
+internal import GrapevineCore
 
 /// Formats status page responses as text, escaping all strings with ``ByteText``.
 enum AnswerText {
@@ -68,7 +69,11 @@ enum AnswerText {
       ["sent", "\(word("packetsOut")) packets, \(size("bytesOut"))"],
     ]
     if status.string("zone") != nil { rows.insert(["zone", word("zone")], at: 2) }
-    return TextTable.lines(rows, alignLeft: true) + majorities(status)
+    let problems = status.list("problems").map {
+      "\($0.word("kind")) \($0.word("name")): WARNING: \(($0.string("problem") ?? "").printable)"
+    }
+    return TextTable.lines(rows, alignLeft: true) + (problems.isEmpty ? [] : [""]) + problems
+      + majorities(status)
   }
 
   /// Formats a change or a notice from a ``ChangeFeed``.

@@ -7,7 +7,7 @@ struct QueryOutput {
   let write: ([UInt8]) throws -> Void
   /// Waits until the next poll is due.
   let waitForNextPoll: () throws -> Void
-  var warn: (String) -> Void = { OutputQueue.standardError.append("grapevine: warning: \($0)\n") }
+  var warn: (String) -> Void = Diagnostics.warn
 
   /// Thrown when the reader has closed the output.
   struct Closed: Error {}

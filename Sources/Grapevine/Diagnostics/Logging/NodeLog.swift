@@ -165,7 +165,8 @@ extension NodeLog {
   private func collect(_ detail: Detail) {
     switch detail {
     case .down(let id, let detection):
-      append(.warning, "member is down", ["member": "\(id)", "by": detection.rawValue])
+      let fields: KeyValuePairs = ["member": "\(id)", "by": detection.name]
+      append(detection == .history ? .info : .warning, "member is down", fields)
     case .minority(.began(let answers, let members)):
       append(
         .warning,

@@ -56,7 +56,7 @@ extension NodeMetrics {
 }
 
 /// Builds a page in the Prometheus exposition format 0.0.4, which groups samples by metric.
-private struct PrometheusPage {
+struct PrometheusPage {
   /// Each metric's header and samples, in order of first appearance.
   private var sections: [String] = []
   /// The index in `sections` for each metric name.

@@ -81,7 +81,7 @@ final class ChangeJournal: Sendable {
       json.add("kind", change.kind)
       json.add("member", change.member.name)
       json.add("generation", change.member.generation)
-      if let detection = change.detection { json.add("by", detection.rawValue) }
+      if let detection = change.detection { json.add("by", detection.name) }
       guard let entry = change.entry else { return }
       guard change.kind == "keyDeleted" else {
         return entry.write(to: &json, keySizeLimit: Self.textSizeLimit)

@@ -165,7 +165,7 @@ extension HTTPConnectionTable {
   ) {
     if let reason = page.denialReason(for: request, from: exchange.host, isEncrypted: isEncrypted) {
       send(.error(.forbidden, reason), for: request, to: exchange, in: context)
-    } else if request.isPreVote {
+    } else if request.isProbe {
       send(response(to: request), for: request, to: exchange, in: context)
     } else {
       exchange.stage = .waiting(request)

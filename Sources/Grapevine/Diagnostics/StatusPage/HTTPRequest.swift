@@ -13,7 +13,7 @@ struct HTTPRequest {
 
   /// The path without a trailing slash.
   var route: String { path.count > 1 && path.hasSuffix("/") ? String(path.dropLast()) : path }
-  var isPreVote: Bool { route == "/live" || route == "/ready" }
+  var isProbe: Bool { route == "/live" || route == "/ready" }
 
   /// Returns whether a connection starts with an empty line or an HTTP method.
   ///

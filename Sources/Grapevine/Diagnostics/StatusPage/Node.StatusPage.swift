@@ -16,6 +16,7 @@ extension Node {
       case nobody
       case program
       case machine
+      case scrapers
       case network
     }
 
@@ -29,7 +30,7 @@ extension Node {
 
     /// Whether a node that uses encryption still serves the cluster's state over plain HTTP.
     ///
-    /// If false, such a node answers only `/live` and `/ready`.
+    /// If false, such a node answers only `/live` and `/ready`, and `/metrics` with ``metrics``.
     public var showsEncryptedCluster = false
 
     /// The maximum number of HTTP connections, 1 to 65,536.
@@ -56,6 +57,10 @@ extension Node {
     public static let embedded = StatusPage(audience: .program)
     /// The port answers loopback clients that request `localhost` or a loopback address.
     public static let local = StatusPage(audience: .machine)
+    /// Like ``local``, but any client can read `/metrics` and the probes, even with encryption.
+    ///
+    /// The metrics have the names of members and rings, but none of their values.
+    public static let metrics: StatusPage = StatusPage(audience: .scrapers)
     /// The port answers any client that can reach it.
     public static let network = StatusPage(audience: .network)
   }
@@ -63,7 +68,7 @@ extension Node {
 
 extension Node.StatusPage {
   var isOn: Bool { audience != .nobody }
-  var isOnGossipPort: Bool { audience == .machine || audience == .network }
+  var isOnGossipPort: Bool { isOn && audience != .program }
 
   /// Returns why the request is forbidden; nil if it is allowed.
   func denialReason(for request: HTTPRequest, from source: Endpoint, isEncrypted: Bool) -> String? {
@@ -71,7 +76,8 @@ extension Node.StatusPage {
     // a cross-site request.
     let host: AddressText.Host? =
       request.host.map { try? AddressText($0).host } ?? .name("localhost")
-    if audience != .network {
+    let isOpen = audience == .scrapers && (request.isProbe || request.route == "/metrics")
+    if audience != .network, !isOpen {
       let isProxied = request.headers["forwarded"] ?? request.headers["x-forwarded-for"] != nil
       guard source.isLoopback, host?.isLoopback == true, !isProxied else {
         return "the status page is local: ask localhost on the node's machine, or set statusPage "
@@ -84,10 +90,10 @@ extension Node.StatusPage {
     {
       return "other sites can't read the status page: open its address directly"
     }
-    guard !request.isPreVote else { return nil }
+    guard !request.isProbe, !isOpen else { return nil }
     guard !isEncrypted || showsEncryptedCluster else {
-      return "the cluster is encrypted and this page is not: use grapevine with --key-file, or set "
-        + "statusPage.showsEncryptedCluster (--show-encrypted)"
+      return "the cluster is encrypted and this page is not: use grapevine with --control or "
+        + "--key-file, or set statusPage.showsEncryptedCluster (--show-encrypted)"
     }
     switch host {
     case .address?: return nil

@@ -8,6 +8,7 @@ struct StatusRoutes: Sendable {
   let startedAt = MonotonicClock.now()
   /// The time by which the program has had the chance to call `serve`.
   let workStartsBy: Locked<Instant> = Locked(.zero)
+  let commands: Locked<[CommandHealth.Row]> = Locked([])
 
   func respond(to request: HTTPRequest, for node: Node) throws(HTTPResponse) -> HTTPResponse {
     let key = request.value(of: "key")
@@ -24,7 +25,9 @@ struct StatusRoutes: Sendable {
         ?? .text("ready\n")
     case "/metrics":
       let metrics = try request.flag("peers") ?? true ? node.metrics : node.metrics.withoutPeers
-      return .text(metrics.prometheusText(), type: "text/plain; version=0.0.4")
+      var page = PrometheusPage([:])
+      page.write(metrics.families + commands.withLock { $0 }.families)
+      return .text(page.text, type: "text/plain; version=0.0.4")
     case "/status": return statusResponse(node)
     case "/changes":
       guard let number = Int(request.value(of: "after") ?? "0"), number >= 0 else {
@@ -78,6 +81,7 @@ struct StatusRoutes: Sendable {
     let status = if case .nameTaken = node.status { "nameTaken" } else { "\(node.status)" }
     return .json { json in
       ClusterView(of: node).writeStatus(to: &json)
+      commands.withLock { $0 }.write(to: &json)
       json.add("status", status)
       json.add("ready", notReadyReason(node) == nil)
       json.add("encrypted", node.sealing != nil)

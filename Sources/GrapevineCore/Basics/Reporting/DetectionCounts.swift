@@ -8,11 +8,16 @@ public struct DetectionCounts: Sendable, Hashable, Codable {
   public internal(set) var report = 0
 }
 
-/// How a node found out that a member is down; logs and JSON show the raw value.
-package enum Detection: String, Sendable {
+/// How a node found out that a member is down.
+package enum Detection: Sendable {
   case exit
   case silence
   case report
+  /// The member was already down when this node first heard of it.
+  case history
+
+  /// The name in logs and JSON.
+  package var name: String { self == .exit ? "exit" : self == .silence ? "silence" : "report" }
 }
 
 extension LocalNode {
@@ -21,7 +26,7 @@ extension LocalNode {
     switch detection {
     case .exit: outbox.detections.exit += 1
     case .silence: outbox.detections.silence += 1
-    case .report: outbox.detections.report += 1
+    case .report, .history: outbox.detections.report += 1
     }
     emit(.detail(.down(id, by: detection)))
     emit(.member(.down(id)))

@@ -74,6 +74,7 @@ extension LocalNode {
     } else {
       emit(.member(.joined(id)))
     }
+    guard claim.status.state != .down else { return emitDown(id, by: .history) }
     reportTransition(of: id, from: .alive, to: claim.status.state)
   }
 

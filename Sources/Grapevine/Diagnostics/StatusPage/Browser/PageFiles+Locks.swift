@@ -21,24 +21,6 @@ extension PageFiles {
       showList($("rings"), rings.filter(ring => ring.election == null), ring => ring.id,
         createRing, showRing);
     }
-    function showLockWarnings({ isInMinority, majorities = [] }) {
-      const lines = isInMinority
-        ? ["This node is in a minority: most members don't answer, so it waits to take locks."]
-        : [];
-      for (const majority of majorities) {
-        const { ring, election, state, majorityOf, votes, needed, mistakes, warnings } = majority;
-        const name = election == null ? `Ring ${ring}` : `Election ${election}`;
-        if (state !== "reached") {
-          lines.push(`${name}: this node has no majority${state === "starting" ? " yet" : ""} `
-            + `(${votes} of ${majorityOf} votes, ${needed} needed).`);
-        }
-        lines.push(...[...mistakes, ...warnings]
-          .map(({ reason, fix }) => `${name}: ${reason}; ${fix}.`));
-      }
-      $("warnings").hidden = !lines.length;
-      showList($("warnings"), [...lines.keys()], index => index, () => html("p"),
-        (line, index) => write(line, lines[index]));
-    }
     function showElections(rings) {
       const lockOf = ring => ring.keys.find(key => key.key != null) ?? {};
       $("elections").hidden = !rings.length;

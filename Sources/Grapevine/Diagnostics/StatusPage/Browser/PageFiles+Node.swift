@@ -26,6 +26,25 @@ extension PageFiles {
       write($("sameAs"), "Run this in Grapevine's folder."
         + (status.encrypted ? " The new node also needs the cluster's encryption key." : ""));
     }
+    function showWarnings({ isInMinority, majorities = [], problems = [] }) {
+      const lines = isInMinority
+        ? ["This node is in a minority: most members don't answer, so it waits to take locks."]
+        : [];
+      lines.push(...problems.map(({ kind, name, problem }) => `${kind} ${name}: ${problem}`));
+      for (const majority of majorities) {
+        const { ring, election, state, majorityOf, votes, needed, mistakes, warnings } = majority;
+        const name = election == null ? `Ring ${ring}` : `Election ${election}`;
+        if (state !== "reached") {
+          lines.push(`${name}: this node has no majority${state === "starting" ? " yet" : ""} `
+            + `(${votes} of ${majorityOf} votes, ${needed} needed).`);
+        }
+        lines.push(...[...mistakes, ...warnings]
+          .map(({ reason, fix }) => `${name}: ${reason}; ${fix}.`));
+      }
+      $("warnings").hidden = !lines.length;
+      showList($("warnings"), [...lines.keys()], index => index, () => html("p"),
+        (line, index) => write(line, lines[index]));
+    }
     function showTraffic(status, time) {
       const rate = name => Math.max(0, status[name] - counters[name]) / (time - counters.time);
       if (counters && time - counters.time < 0.9) return;

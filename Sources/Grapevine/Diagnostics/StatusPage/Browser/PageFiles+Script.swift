@@ -37,7 +37,7 @@ extension PageFiles {
         pulse(log.changes);
       }
       showStatus(status);
-      showLockWarnings(status);
+      showWarnings(status);
       showTraffic(status, now / 1000);
       showChanges(log.changes);
       if (cursor && !hasRestarted && log.missed) {

@@ -95,7 +95,7 @@ extension PageFiles {
     .zoneless .zone { display: none; }
     th.address, th.locks { width: 13%; }
     /* Names wrap, because those of pods differ only at the end. */
-    td.name, td.zone, td.holder, .shares a { white-space: normal; overflow-wrap: anywhere; }
+    td.name, td.zone, td.locks, td.keys, .plain td, .shares a { white-space: normal; }
     th.age, th.lag { width: 82px; }
     th.keys { width: auto; }
     tr .age, tr .trip, tr .lag { text-align: right; }
@@ -142,7 +142,6 @@ extension PageFiles {
       tr .address, tr .zone, tr .lag, tr .trip, tr .extra { display: none; }
       .plain th, .plain th.wide, .plain th.flow { width: auto; padding: 9px 2px; }
       .plain { font-size: 12px; }
-      .plain td { white-space: normal; }
       td, th button { padding: 9px 2px; }
       th { width: 96px; }
       [role=group] button { padding: 6px; font-size: 12px; }

@@ -1,0 +1,141 @@
+internal import Grapevine
+internal import GrapevineCommandLine
+internal import GrapevineCore
+
+/// Follows the values that the members have for a key, as the input of a command.
+struct ValueFeed: Sendable {
+  let node: Node
+  let key: String
+  let isJSON: Bool
+  /// Until when an empty list may merely mean that the node hasn't met the other members yet.
+  let settledAt: Instant
+  /// Whether it may mean so for as long as the node is alone, because its seeds didn't answer.
+  var needsPeer: Bool = false
+  /// The length of the last list from before the node's restart.
+  var previousCount: Int = 0
+
+  /// How long the other members take to arrive if the first peer has only just started too.
+  private static let meetingTime: Duration = .seconds(2)
+  /// How long a change waits for others that have the same cause.
+  private static let settlingTime: Duration = .milliseconds(200)
+  /// The shortest time between two lists, and the pause after a failed roll call.
+  private static let spacing: Duration = .seconds(1)
+  /// The number of random members that stand for all in a roll call.
+  private static let rollCallSize: Int = 5
+
+  /// Calls `report` with the first list that can be trusted, and then after changes.
+  func follow(_ report: ([UInt8]) throws -> Void, warn: (String) -> Void) async throws {
+    let view = node.view(of: ClusterKey<[UInt8]>(key))
+    await waitForFirstList(in: view)
+    let (wakeUps, alarm) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
+    async let _: Void = {
+      for await _ in view { alarm.yield() }
+      alarm.finish()
+    }()
+    async let _: Void = { for await _ in node.peerLists { alarm.yield() } }()
+    let health = CommandHealth("list", key, on: node)
+    var (list, wasCutOff) = (ValueList(samples), false)
+    var last: (bytes: [UInt8], at: Instant)?
+    var timer: Task<Void, any Error>?
+    defer { timer?.cancel() }
+    for await _ in wakeUps {
+      if let last {
+        try? await sleep(until: max(last.at + Self.spacing, MachineClock.now + Self.settlingTime))
+      }
+      list.record(samples)
+      list.prune(reachesMost: list.needsRollCall ? await callRoll() : false, now: MachineClock.now)
+      // A node that is about to leave drops its own value, although its service may run on.
+      guard node.status == .active, !node.localMember.isLeaving, !Task.isCancelled else { break }
+      let problem = list.isCutOff ? "most members are silent, so the list keeps their values" : nil
+      health.show(problem)
+      if !exchange(&wasCutOff, with: list.isCutOff), let problem { warn(problem) }
+      let bytes = list.lines.sorted { $0.member.naturallyPrecedes($1.member) }
+        .flatMap { "\($0.line)\n".utf8 }
+      if bytes != last?.bytes {
+        try report(bytes)
+        last = (bytes, MachineClock.now)
+      }
+      let due = min(list.nextDue, list.needsRollCall ? MachineClock.now + Self.spacing : .never)
+      timer?.cancel()
+      guard due != .never else { continue }
+      timer = Task { alarm.yield(try await sleep(until: due)) }
+    }
+  }
+
+  private func sleep(until time: Instant) async throws {
+    try await Task.sleep(for: time.duration(since: MachineClock.now))
+  }
+
+  private func waitForFirstList(in view: LiveView<[UInt8]>) async {
+    await withTaskGroup { group in
+      group.addTask { _ = await view.first { $0.count >= max(1, previousCount) } }
+      group.addTask {
+        _ = await view.first { !$0.isEmpty }
+        try? await waitForPeer(after: MachineClock.now + Self.meetingTime)
+      }
+      group.addTask { try? await waitForPeer(after: settledAt) }
+      await group.next()
+      group.cancelAll()
+    }
+  }
+
+  /// Waits until `time`, and then for as long as the node is alone against its will.
+  private func waitForPeer(after time: Instant) async throws {
+    try await sleep(until: time)
+    guard needsPeer || node.metrics.detections?.silence != 0 else { return }
+    let health = CommandHealth("list", key, on: node)
+    defer { withExtendedLifetime(health) {} }
+    // A member that is gone again was only the temporary node of a command.
+    while node.liveMemberCount == 1, node.status == .active {
+      health.show("the node reaches no member, so it gives no list")
+      for await peers in node.peerLists where peers.count > 1 { break }
+      try await Task.sleep(for: Self.meetingTime)
+    }
+  }
+
+  /// Returns whether most of a few members that count as live do answer.
+  private func callRoll() async -> Bool {
+    let peers = node.memberSummaries.filter { $0.isLive && !$0.isSelf }.shuffled()
+      .prefix(Self.rollCallSize)
+    return await withTaskGroup(of: Bool.self) { group in
+      for peer in peers { group.addTask { await answers(peer) } }
+      defer { group.cancelAll() }
+      return await group.filter(\.self).dropFirst(peers.count / 2).contains(true)
+    }
+  }
+
+  private func answers(_ member: Member) async -> Bool {
+    while true {
+      do {
+        let paths = try await node.reachability(of: member.name)
+        return paths.packets != nil || paths.stream != nil || !paths.reachedBy.isEmpty
+      } catch {
+        // The node's other watchers call the roll at the same time.
+        guard error.code == .busy, (try? await Task.sleep(for: Self.settlingTime)) != nil else {
+          return false
+        }
+      }
+    }
+  }
+
+  private var samples: [ValueList.Sample] {
+    node.memberSummaries.map { member in
+      let line = node.entry(of: key, member: member.name).map {
+        self.line(for: $0.value, of: member)
+      }
+      return ValueList.Sample(id: member.id, state: state(of: member), line: line)
+    }
+  }
+
+  private func state(of member: Member) -> ValueList.Sample.State {
+    guard !member.hasLeft, !member.isLeaving else { return .left }
+    guard member.isDown else { return .available }
+    return [.exit, .history].contains(node.detection(of: member.id)) ? .exited : .silent
+  }
+
+  private func line(for value: [UInt8], of member: Member) -> String {
+    guard isJSON else { return ByteText.formatted(value) }
+    let fields: JSON = ["member": member.name, "key": key, "zone": member.zone]
+    return fields.adding(value.fields).printableLine
+  }
+}
