@@ -1,0 +1,31 @@
+# Catches faults of the .deb and the tarball, in a minimal Debian without Swift, under real systemd.
+# It needs root.
+source .ci/lib/builds.sh
+
+system=.build-package/bookworm
+
+build_packages() {
+  rm -rf "$results/1" "$results/2"
+  for revision in 1 2; do
+    REVISION=$revision patience=3600 bounded .ci/package "$results/$revision" 2>"$results/built" ||
+      fail "$(tail "$results/built")"
+  done
+  [[ ! -d $system ]] || return 0
+  rm -rf "$system.new"
+  bounded unshare --mount debootstrap --variant=minbase --include=systemd-sysv,openssl bookworm \
+    "$system.new" >"$results/bootstrapped" || fail "$(tail "$results/bootstrapped")"
+  mv "$system.new" "$system"
+}
+
+needs_namespaces
+needs python3 python3
+needs pgrep procps
+needs nft nftables
+needs dpkg-shlibdeps dpkg-dev
+needs debootstrap debootstrap
+needs systemd-nspawn systemd-container
+needs lintian lintian
+once build_packages
+in_real_time
+lintian --allow-root --fail-on error "$results"/1/*.deb
+bounded python3 -B Tests/Operators/package.py "$system" "$results"
