@@ -26,6 +26,16 @@ struct CongestionWindowTests {
     }
   }
 
+  @Test(arguments: [(30, 1, false), (200, 1, true), (30, 11, true)])
+  func `recent jitter isn't taken for a queue`(trip: UInt64, seconds: UInt64, isQueue: Bool) {
+    var delay = PathDelay()
+    delay.add(.milliseconds(20), at: .zero)
+    delay.addOvertaken(.milliseconds(300), at: .zero)
+    let now = Instant.zero.advanced(by: .seconds(seconds))
+    let direct = delay.add(.milliseconds(20), at: now)
+    #expect((delay.add(.milliseconds(trip), at: now) > direct) == isQueue)
+  }
+
   @Test func `a window begins at ten packets, and doubles after three prompt replies`() {
     var sender = Sender()
     #expect(sender.send(rounds: 5) == [10, 11, 11, 22, 43])

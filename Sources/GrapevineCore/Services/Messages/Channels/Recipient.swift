@@ -19,7 +19,7 @@ struct Recipient: Sendable {
   /// The time of the first poll since the member last made progress.
   private var stalledAt = Instant.never
   /// The send time of the latest poll that the member has answered.
-  private var lastAnsweredPoll = Instant.zero
+  private(set) var lastAnsweredPoll = Instant.zero
   /// The time and the end offset of the last repair.
   ///
   /// Replies to earlier polls can't show whether the repair arrived.

@@ -141,6 +141,9 @@ struct Transmitter: Sendable {
     case .receipt(_, let clock, let offset, let gaps) where clock <= courier.paths.lastPoll:
       let isLatest = recipients[index].handleReceipt(offset: min(offset, sent), poll: clock)
       if recipients[index].lacks(sent) { recordSent(upTo: sent, at: node.clock) }
+      if peer.route == .direct, clock > .zero, clock < recipients[index].lastAnsweredPoll {
+        courier.paths[peer.key].delay.addOvertaken(node.clock.since(clock), at: node.clock)
+      }
       guard isLatest else { return }
       courier.recordReply(from: peer)
       if recipients[index].position + 2 * UInt64(node.configuration.messages.window) < sent {

@@ -14,6 +14,9 @@ package struct PathDelay: Sendable {
   private(set) var average: TimeAmount?
   private var minimum: (current: TimeAmount, previous: TimeAmount) = (.max, .max)
   private var periodEnd = Instant.zero
+  private var latest: TimeAmount = .zero
+  /// The part of a round trip that varies without a queue, and until when that is known.
+  private var jitter: (time: TimeAmount, endsAt: Instant) = (.zero, .zero)
 
   /// The period over which the minimum round trip is tracked.
   ///
@@ -29,6 +32,15 @@ package struct PathDelay: Sendable {
       (minimum, periodEnd) = ((.max, minimum.current), now.advanced(by: Self.period))
     }
     minimum.current = min(minimum.current, time)
-    return Sample(total: time, queueing: time - min(minimum.current, minimum.previous))
+    latest = time
+    let base = min(minimum.current, minimum.previous) + (now < jitter.endsAt ? jitter.time : .zero)
+    return Sample(total: time, queueing: time - min(base, time))
+  }
+
+  /// Records the round trip of a poll that a later one has overtaken, which no queue allows.
+  package mutating func addOvertaken(_ time: TimeAmount, at now: Instant) {
+    let excess = max(time - min(latest, time), now < jitter.endsAt ? jitter.time : .zero)
+    // The limit keeps a long queue visible on a path that also reorders.
+    jitter = (min(excess, average?.half ?? .zero), now.advanced(by: 2 * Self.period))
   }
 }
