@@ -4,14 +4,18 @@ import Testing
 @testable import GrapevineCommand
 
 struct ValueListTests {
-  /// Describes a proxy and one member for each letter: it has a `v`alue or has `d`eleted it, is
+  /// Describes a proxy, and one member for each letter.
+  ///
+  /// A member has a `v`alue or has `d`eleted it, is
   /// `s`ilent or `k`illed, has `l`eft or `e`xpired, or is a `n`ew instance without its value.
+  /// One on the proxy's `h`ost has no value.
   private static func samples(_ letters: String) -> [ValueList.Sample] {
-    ("d" + letters).enumerated().filter { $1 != "e" }.map { index, letter in
+    ("h" + letters).enumerated().filter { $1 != "e" }.map { index, letter in
       ValueList.Sample(
         id: MemberID(name: "\(index)", generation: letter == "n" ? 2 : 1),
         state: ["s": .silent, "l": .left, "k": .exited][letter] ?? .available,
-        line: "dn".contains(letter) ? nil : "\(index)"
+        isRemote: letter != "h",
+        line: "dnh".contains(letter) ? nil : "\(index)"
       )
     }
   }
@@ -23,6 +27,8 @@ struct ValueListTests {
     "vvvvv:12345 ?vvvss:12345 sssss:12345 eeeee:12345 eeeee:12345 veeee:12345 vvvde:12345 "
       + "vvvve:12345 vvvve:1234",
     "vvv:123 vvk:12", "vvv:123 ?vvk:123 vvk:123 vvk:12", "vvv:123 vvn:123 vvn:123 vvn:12",
+    "vvhhh:12 sshhh:12 eehhh:12 eehhh:12",
+    "vvvvvvv:1234567 vvvssss:1234567 vvseeee:124567 vleeeee:14567",
     "vvsss:12345 vdeee:1345", "vvs:12", "vddd:1 ssss:1 eeee:1 eeee:1 eeee:1",
   ])
   func `a list keeps the values that are expected back`(story: String) {

@@ -34,7 +34,8 @@ def install():
     """Gives each host its own /run, and a copy of Debian's nginx settings."""
     shutil.copytree("/etc/nginx", settings, symlinks=True)
     (settings / "conf.d" / "web.conf").write_text(site)
-    (settings / "update-web").write_text(script)
+    # The script ignores an empty list, which would hide one from this test.
+    (settings / "update-web").write_text(script.replace("|| exit 0", "|| true"))
     other_settings.mkdir()
     for name in ["haproxy.head", "haproxy.cfg"]:
         (other_settings / name).write_text(head)
@@ -160,11 +161,15 @@ for number in [signal.SIGTERM, signal.SIGKILL]:
         time.sleep(1)
         nodes.update({host: start(host, back_end) for host in BACK_ENDS})
 
-with keeps_lists("a gossip port that is blocked until the members have expired"):
+with keeps_lists("a gossip port that is blocked beyond an expiry and a restart"):
     lab.run(PROXY, "nft -f -", *(f"add rule ip lab cuts th {end} 7000 drop"
                                  for end in ["sport", "dport"]))
     wait_for("the expiry", lambda: (lab.folder / f"host-{PROXY}.log").read_text()
              .count("no longer listed") == len(BACK_ENDS), 120)
+    kill(nodes[PROXY])
+    nodes[PROXY] = start(PROXY, proxy)
+    start(PROXY, "grapevine lead job -- sleep 600")
+    wait_for("the warning", lambda: "too few" in (lab.folder / f"host-{PROXY}.log").read_text(), 60)
     lab.cut([])
 
 drops_out("silent node", 5, "DOWN", lambda: nodes[5].send_signal(signal.SIGSTOP))

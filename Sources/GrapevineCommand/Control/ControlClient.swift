@@ -12,6 +12,8 @@ struct ControlClient: PageSource {
   let style: ControlLine.Style
   /// How long the node may take to accept a request, and to answer a quick one.
   let timeout: Duration
+  /// Receives the reply `members`.
+  var recordMembers: @Sendable (Int) -> Void = { _ in }
 
   var displayName: String { "\(Argument(path))" }
 
@@ -58,6 +60,7 @@ struct ControlClient: PageSource {
         case .part: output += word
         case .output: try receive(exchange(&output, with: []) + word)
         case .diagnostic: Diagnostics.relay(text)
+        case .members: recordMembers(Int(text) ?? 0)
         case .exit: return CInt(text) ?? 1
         default: throw error(in: line)
         }

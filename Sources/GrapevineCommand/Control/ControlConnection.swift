@@ -136,7 +136,7 @@ extension ControlConnection {
     case (.values, 2):
       return followValues(
         of: try words[0].text(),
-        after: Int("\(words[1])") ?? 0,
+        after: "\(words[1])".split(separator: "/").compactMap { Int($0) },
         isJSON: style == .json
       )
     case (.broadcast, _): return try start(Subcommand.broadcast, words, style)
@@ -172,7 +172,8 @@ extension ControlConnection {
   }
 
   /// Sends lists to a watcher, and shows its problems until it stops sending.
-  private func followValues(of key: String, after count: Int, isJSON: Bool) -> Task<Void, Never> {
+  private func followValues(of key: String, after counts: [Int], isJSON: Bool) -> Task<Void, Never>
+  {
     session.startup.wait()
     let lists = ValueFeed(
       node: session.node,
@@ -180,10 +181,13 @@ extension ControlConnection {
       isJSON: isJSON,
       settledAt: session.start + session.options.joinTimeout,
       needsPeer: session.hasMissedSeeds,
-      previousCount: count
+      previous: (counts.first ?? 0, counts.dropFirst().first ?? 0),
+      reportRemoteCount: { [self] in if counts.count > 1 { reply(.members, "\($0)") } }
     )
     let task = startTask { [self] in
-      try await lists.follow(write) { reply(.diagnostic, "\(Diagnostics.warningPrefix)\($0)\n") }
+      try await lists.follow(write) { [self] in
+        reply(.diagnostic, "\(Diagnostics.warningPrefix)\($0)\n")
+      }
       return 0
     }
     let health = CommandHealth("watch", key, on: session.node)
@@ -212,7 +216,7 @@ extension ControlConnection {
   }
 
   private func reply(_ verb: ControlLine.Verb, _ text: String) {
-    if verb != .diagnostic { activity.withLock { $0.idleSince = MachineClock.now } }
+    if verb == .exit { activity.withLock { $0.idleSince = MachineClock.now } }
     _ = send(ControlLine(verb, [Argument(text)]).text)
   }
 

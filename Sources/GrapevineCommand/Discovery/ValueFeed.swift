@@ -11,11 +11,11 @@ struct ValueFeed: Sendable {
   let settledAt: Instant
   /// Whether it may mean so for as long as the node is alone, because its seeds didn't answer.
   var needsPeer: Bool = false
-  /// The length of the last list from before the node's restart.
-  var previousCount: Int = 0
+  /// The length of the last list from before the node's restart, and its `remoteCount`.
+  var previous: (count: Int, remoteCount: Int) = (0, 0)
+  /// Tells the watcher the ``ValueList/remoteCount``, which it remembers across such a restart.
+  var reportRemoteCount: @Sendable (Int) -> Void = { _ in }
 
-  /// How long the other members take to arrive if the first peer has only just started too.
-  private static let meetingTime: Duration = .seconds(2)
   /// How long a change waits for others that have the same cause.
   private static let settlingTime: Duration = .milliseconds(200)
   /// The shortest time between two lists, and the pause after a failed roll call.
@@ -24,9 +24,11 @@ struct ValueFeed: Sendable {
   private static let rollCallSize: Int = 5
 
   /// Calls `report` with the first list that can be trusted, and then after changes.
-  func follow(_ report: ([UInt8]) throws -> Void, warn: (String) -> Void) async throws {
+  func follow(_ report: ([UInt8]) throws -> Void, warn: @escaping @Sendable (String) -> Void)
+    async throws
+  {
     let view = node.view(of: ClusterKey<[UInt8]>(key))
-    await waitForFirstList(in: view)
+    await waitForFirstList(in: view, warn)
     let (wakeUps, alarm) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
     async let _: Void = {
       for await _ in view { alarm.yield() }
@@ -49,6 +51,7 @@ struct ValueFeed: Sendable {
       let problem = list.isCutOff ? "most members are silent, so the list keeps their values" : nil
       health.show(problem)
       if !exchange(&wasCutOff, with: list.isCutOff), let problem { warn(problem) }
+      reportRemoteCount(list.remoteCount)
       let bytes = list.lines.sorted { $0.member.naturallyPrecedes($1.member) }
         .flatMap { "\($0.line)\n".utf8 }
       if bytes != last?.bytes {
@@ -66,37 +69,41 @@ struct ValueFeed: Sendable {
     try await Task.sleep(for: time.duration(since: MachineClock.now))
   }
 
-  private func waitForFirstList(in view: LiveView<[UInt8]>) async {
+  /// Waits until the list is as long as before, or the node has had time to meet the members.
+  private func waitForFirstList(
+    in view: LiveView<[UInt8]>,
+    _ warn: @escaping @Sendable (String) -> Void
+  ) async {
     await withTaskGroup { group in
-      group.addTask { _ = await view.first { $0.count >= max(1, previousCount) } }
-      group.addTask {
-        _ = await view.first { !$0.isEmpty }
-        try? await waitForPeer(after: MachineClock.now + Self.meetingTime)
-      }
-      group.addTask { try? await waitForPeer(after: settledAt) }
+      group.addTask { _ = await view.first { $0.count >= max(1, previous.count) } }
+      group.addTask { try? await waitForMembers(warn) }
       await group.next()
       group.cancelAll()
     }
   }
 
-  /// Waits until `time`, and then for as long as the node is alone against its will.
-  private func waitForPeer(after time: Instant) async throws {
-    try await sleep(until: time)
-    guard needsPeer || node.metrics.detections?.silence != 0 else { return }
+  private func waitForMembers(_ warn: (String) -> Void) async throws {
+    try await sleep(until: previous.count > 0 ? MachineClock.now + ValueList.grace : settledAt)
+    let needsPeer = needsPeer || node.metrics.detections?.silence != 0
+    var isCutOff: Bool {
+      needsPeer && peers.isEmpty || 2 * peers.count(where: isRemote) < previous.remoteCount
+    }
     let health = CommandHealth("list", key, on: node)
     defer { withExtendedLifetime(health) {} }
     // A member that is gone again was only the temporary node of a command.
-    while node.liveMemberCount == 1, node.status == .active {
-      health.show("the node reaches no member, so it gives no list")
-      for await peers in node.peerLists where peers.count > 1 { break }
-      try await Task.sleep(for: Self.meetingTime)
+    while isCutOff, node.status == .active {
+      let problem = "the node reaches too few members, so it gives no list"
+      health.show(problem)
+      warn(problem)
+      for await _ in node.peerLists where !isCutOff { break }
+      try await Task.sleep(for: ValueList.grace)
     }
   }
 
   /// Returns whether most of a few members that count as live do answer.
   private func callRoll() async -> Bool {
-    let peers = node.memberSummaries.filter { $0.isLive && !$0.isSelf }.shuffled()
-      .prefix(Self.rollCallSize)
+    let remote = peers.filter(isRemote)
+    let peers = (remote.isEmpty ? peers : remote).shuffled().prefix(Self.rollCallSize)
     return await withTaskGroup(of: Bool.self) { group in
       for peer in peers { group.addTask { await answers(peer) } }
       defer { group.cancelAll() }
@@ -123,9 +130,20 @@ struct ValueFeed: Sendable {
       let line = node.entry(of: key, member: member.name).map {
         self.line(for: $0.value, of: member)
       }
-      return ValueList.Sample(id: member.id, state: state(of: member), line: line)
+      return ValueList.Sample(
+        id: member.id,
+        state: state(of: member),
+        isRemote: isRemote(member),
+        line: line
+      )
     }
   }
+
+  private func isRemote(_ member: Member) -> Bool {
+    !member.address.isLoopback && member.address.with(port: 0) != node.address.with(port: 0)
+  }
+
+  private var peers: [Member] { node.memberSummaries.filter { $0.isLive && !$0.isSelf } }
 
   private func state(of member: Member) -> ValueList.Sample.State {
     guard !member.hasLeft, !member.isLeaving else { return .left }

@@ -17,6 +17,8 @@ struct ValueList {
 
     let id: MemberID
     let state: State
+    /// Whether the member runs on another host than this node.
+    let isRemote: Bool
     /// The member's value as a line of the list.
     let line: String?
   }
@@ -33,30 +35,30 @@ struct ValueList {
 
   private var items: [NameKey: Item] = [:]
   private var available: [NameKey: Sample] = [:]
-  /// The members that fell silent since the node last reached most others, even if they expired.
-  private var silent: Set<NameKey> = []
+  /// The members that fell silent since the last roll call that succeeded, even if they expired.
+  private var silent: [NameKey: Sample] = [:]
+  /// The members that were silent at such a roll call, and outnumber the rest.
+  private var lost: [NameKey: Sample] = [:]
   private var hasNewExit: Bool = false
 
   /// Starts from the members as they are, so the node may already be cut off.
   init(_ samples: [Sample]) {
     record(samples)
-    guard samples.count(where: { $0.state == .silent }) > peerCount else { return }
-    for sample in samples where sample.state == .silent {
-      silent.insert(sample.key)
-      items[sample.key] = sample.line.map { Item(id: sample.id, line: $0) }
-    }
+    for sample in samples where sample.state == .silent { lost[sample.key] = sample }
+    if !areMost(lost) { lost = [:] }
+    for (key, sample) in lost { items[key] = sample.line.map { Item(id: sample.id, line: $0) } }
   }
 
-  /// The other members that are available; this node is one of `available`.
-  private var peerCount: Int { available.count - 1 }
-
-  /// Whether most other members are silent.
-  var isCutOff: Bool { silent.count > peerCount }
+  /// Whether the list keeps values because most other members are silent, or fail a roll call.
+  var isCutOff: Bool { items.values.contains { $0.keptUntil == .never } }
 
   /// Whether the node must make sure that the rest still answer.
   ///
   /// A node that has lost many members declares them down only a few at a time.
-  var needsRollCall: Bool { (!silent.isEmpty || hasNewExit) && !isCutOff }
+  var needsRollCall: Bool { (!silent.isEmpty || hasNewExit) && available.count > 1 }
+
+  /// The number of members on other hosts that are available or expected back.
+  var remoteCount: Int { [available, silent, lost].joined().count(where: \.value.isRemote) }
 
   /// When the next kept value goes.
   var nextDue: Instant { items.values.compactMap(\.keptUntil).min() ?? .never }
@@ -66,10 +68,10 @@ struct ValueList {
   /// Takes in all known members; values go only in ``prune(reachesMost:now:)``.
   mutating func record(_ samples: [Sample]) {
     let before = exchange(&available, with: [:])
-    silent.formUnion(before.keys)
+    silent.merge(before) { $1 }
     hasNewExit = samples.contains { $0.state == .exited && before[$0.key]?.line != nil }
     for sample in samples where sample.state != .silent {
-      silent.remove(sample.key)
+      (silent[sample.key], lost[sample.key]) = (nil, nil)
       guard sample.state == .available else { continue }
       available[sample.key] = sample
       if let line = sample.line { items[sample.key] = Item(id: sample.id, line: line) }
@@ -78,23 +80,32 @@ struct ValueList {
 
   /// Removes the values that aren't expected back; `reachesMost` is the result of a roll call.
   mutating func prune(reachesMost: Bool, now: Instant) {
-    if reachesMost { silent = [] }
+    if reachesMost, case let absent = exchange(&silent, with: [:]), areMost(absent) {
+      lost.merge(absent) { $1 }
+    }
+    if !areMost(lost) { lost = [:] }
     // A member that has deleted its key means it. One that has just returned may not have it yet.
     items = items.filter { key, item in
       item.keptUntil != nil || available[key]?.id != item.id || available[key]?.line != nil
     }
     let missing = items.filter { available[$0.key]?.line == nil }
-    let mayBeMost = 2 * missing.count > items.count || hasNewExit && !reachesMost
+    let isMost = missing.count { lost[$0.key] == nil } > items.count - missing.count
+    let isInDoubt = exchange(&hasNewExit, with: false) && !reachesMost
     for (key, item) in missing {
       let end: Instant =
         switch item.keptUntil {
-        case _ where silent.contains(key): .never
+        case _ where silent[key] != nil || lost[key] != nil: .never
         case let end?: min(end, now + Self.grace)
-        case nil: mayBeMost || available[key] != nil ? now + Self.grace : now
+        case nil: isMost || isInDoubt || available[key] != nil ? now + Self.grace : now
         }
       items[key] = end > now ? Item(id: item.id, line: item.line, keptUntil: end) : nil
     }
-    hasNewExit = false
+  }
+
+  /// Returns whether absent members outnumber this node's peers, in all or on other hosts.
+  private func areMost(_ absent: [NameKey: Sample]) -> Bool {
+    absent.count > available.count - 1
+      || absent.count(where: \.value.isRemote) > available.count(where: \.value.isRemote)
   }
 }
 

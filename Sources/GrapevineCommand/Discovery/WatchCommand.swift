@@ -73,11 +73,14 @@ struct WatchCommand: Sendable {
 
   /// Reads lists from the local node, across its restarts.
   private func follow(_ client: ControlClient) throws {
-    var hasWarned = false
+    let remoteCount = Locked(0)
+    var (client, hasWarned) = (client, false)
+    client.recordMembers = { count in remoteCount.withLock { $0 = count } }
     while true {
       do {
         let count = latest.withLock { $0 }?.count { $0 == UInt8(ascii: "\n") } ?? 0
-        let socket = try client.send(.values, [options.keys[0], "\(count)"].map { Argument($0) })
+        let previous = "\(count)/\(remoteCount.withLock { $0 })"
+        let socket = try client.send(.values, [options.keys[0], previous].map { Argument($0) })
         defer { health.withLock { $0.node = nil } }
         _ = try client.readReplies(on: socket, timeout: nil) { list in
           hasWarned = false
