@@ -35,11 +35,12 @@ struct OptionVariables: Sendable {
     let known =
       ["--node", "--epoch", "--election", "--topic", "--sender", "--kind"].map(Self.name)
       + Self.sharedOptions.map(Self.name).sorted() + Self.ofOneProcess.sorted()
+    let isInPod = variables.contains { $0.parts.name == "KUBERNETES_SERVICE_HOST" }
     return variables.map { "\($0.parts.name)" }.compactMap { name in
       let words = name.uppercased().split(separator: "_")
       // Kubernetes describes each service in variables such as GRAPEVINE_PORT_7000_TCP.
       guard words.count > 1, Suggestion.distance(String(words[0]), "GRAPEVINE") <= 2,
-        !known.contains(name), !words.contains("PORT"), !words.contains("SERVICE")
+        !known.contains(name), !isInPod || !words.contains("PORT") && !words.contains("SERVICE")
       else { return nil }
       return
         "ignored the unknown variable \(name)\(Suggestion.hint(name.uppercased(), among: known))"

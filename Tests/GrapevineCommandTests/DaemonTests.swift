@@ -115,7 +115,7 @@ import Testing
     let names: [Argument] = [
       "GRAPEVINE_KEYFILE=x", "GRAPVINE_KEY_FILE=x", "grapevine_key_file=x", "GRAPEVINE_KEY_FILE=x",
       "GRAPEVINE_EPOCH=1", "GRAPEVINE_SERVICE_HOST=x", "GRAPEVINE_PORT=x", "GRAPEVINE=x",
-      "LC_ALL=C",
+      "KUBERNETES_SERVICE_HOST=x",
     ]
     let expected = names.prefix(3).map {
       "ignored the unknown variable \($0.parts.name) (did you mean GRAPEVINE_KEY_FILE?)"

@@ -10,6 +10,7 @@ import json
 import os
 import pathlib
 import re
+import shlex
 import signal
 import subprocess
 import sys
@@ -101,12 +102,19 @@ wait_for_cluster()
 assert not journal(3, "warning"), journal(3, "warning")
 print("two hosts with the .deb and one with the tarball form an encrypted cluster")
 
+leader = re.findall(r"```ini\n(.*?)```", manual, re.DOTALL)[1]
+run(2, f"""printf '#!/bin/sh\\nexec sleep 999' | install /dev/stdin /usr/local/bin/scheduler
+    echo {shlex.quote(leader)} >/etc/systemd/system/job.service; systemctl start job""")
+wait_for("a leader", lambda: "leading" in journal(2))
 processes, new = [unit(host, "MainPID") for host in lab.hosts], os.urandom(32).hex()
 for keys in [(old, new), (new, old), (new,)]:
     for host in lab.hosts:
         reload(host, *keys)
+wait_for("the leader's reloads", lambda: journal(2).count("reloaded the key file") == 6)
+assert "stopping" not in journal(2) and "ended" not in journal(2)
+run(2, "systemctl stop job")
 reload(2, "nonsense", answer="the node continues")
-assert "the node continues" in journal(2, "err")
+assert "the node continues" in journal(2, "err") and "WARNING" in run(2, "grapevine status")
 wait_for_cluster()
 reload(2, new)
 assert processes == [unit(host, "MainPID") for host in lab.hosts]

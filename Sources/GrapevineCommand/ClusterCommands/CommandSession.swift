@@ -41,7 +41,7 @@ struct CommandSession: Sendable {
     let node = try options.node.start(keys: keys, logSink: logSink)
     let session = CommandSession(node: node, options: options)
     defer { session.node.close() }
-    return try signals.run(for: job, reloading: keys) {
+    return try signals.run(for: job, reload: keys?.reloader(for: node)) {
       try await session.join()
       return try await body(session)
     } willStop: {

@@ -34,8 +34,13 @@ internal import GrapevineCommandLine
 
     var sealer: (any PacketSealer)? { keyring }
 
-    /// Reads the file again, and says what came of it; a bad file changes nothing.
-    func reload() {
+    /// Returns a function that reads the file again; a bad file changes nothing.
+    func reloader(for node: Node) -> @Sendable () -> Void {
+      let health = CommandHealth("reload", "--key-file", on: node)
+      return { reload(health) }
+    }
+
+    private func reload(_ health: CommandHealth) {
       do {
         let (wanted, old) = (try KeyFile(path).keys, keyring.keys)
         let obsolete = old.all.filter { !wanted.map(\.id).contains($0) }
@@ -48,7 +53,9 @@ internal import GrapevineCommandLine
           if obsolete.contains(old.primary) { try keyring.remove(old.primary) }
         }
         Diagnostics.write("grapevine: reloaded the key file: \(keyring)\n", as: .info)
+        health.show(nil)
       } catch {
+        health.show("\(error)")
         Diagnostics.fail("\(error); the node continues with the \(keyring)")
       }
     }
@@ -65,6 +72,6 @@ internal import GrapevineCommandLine
       )
     }
 
-    func reload() {}
+    func reloader(for node: Node) -> @Sendable () -> Void { {} }
   }
 #endif

@@ -46,10 +46,11 @@ package struct StopSignals: Sendable {
 
   /// Calls `stop` on the first request to stop, and ends the process on the second.
   ///
-  /// All other signals go to `job`, and the process doesn't end before the job has.
+  /// A service's SIGHUP calls `reload`, and all other signals go to `job`.
+  /// The process doesn't end before the job has.
   func handle(
     for job: ChildCommand? = nil,
-    reloading keys: KeyFile?,
+    reload: (@Sendable () -> Void)?,
     _ stop: @escaping @Sendable (CInt) -> Void
   ) throws {
     try NativeThread.start(name: "signals") {
@@ -57,8 +58,7 @@ package struct StopSignals: Sendable {
       while true {
         let signal = next()
         if !Self.stops.contains(signal) {
-          if signal == SIGHUP { keys?.reload() }
-          job?.signal(signal)
+          if signal == SIGHUP { reload?() } else { job?.signal(signal) }
         } else if let firstAt {
           // A terminal that closes isn't impatient, and it sends SIGHUP more than once.
           guard signal != SIGHUP, MachineClock.now >= firstAt + Self.echoTime else { continue }
@@ -75,14 +75,14 @@ package struct StopSignals: Sendable {
   /// Runs `body`, which the first signal cancels after `willStop`; returns the exit status.
   func run(
     for job: ChildCommand? = nil,
-    reloading keys: KeyFile? = nil,
+    reload: (@Sendable () -> Void)? = nil,
     _ body: @escaping @Sendable () async throws -> CInt,
     willStop: @escaping @Sendable () -> Void = {},
     finally: @escaping @Sendable () async -> Void = {}
   ) throws -> CInt {
     let (signal, outcome) = (Locked<CInt?>(nil), Locked<Result<CInt, any Error>?>(nil))
     let work = Task { try await body() }
-    try handle(for: job, reloading: keys) { number in
+    try handle(for: job, reload: reload) { number in
       signal.withLock { $0 = number }
       willStop()
       work.cancel()

@@ -102,7 +102,7 @@ extension NodeSession {
       for entry in member.entries { emit(SessionLine("set", entry, of: member.id)) }
     }
     Task { await follow(notices) }
-    try signals.handle(reloading: keys) { [self] number in
+    try signals.handle(reload: keys?.reloader(for: node)) { [self] number in
       let name = StopSignals.name(number)
       let text = "on \(name); a second signal ends the process at once"
       emit(SessionLine("stopping", text, ["signal": name]))

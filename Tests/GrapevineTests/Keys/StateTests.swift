@@ -109,7 +109,8 @@ import Testing
     #expect(
       messages == [
         "“grapevine:x”: the key begins with “grapevine:”, which is reserved",
-        "“\(longKey)”: the key has 1025 bytes: at most 1024 are allowed",
+        "“\(longKey.prefix(150))…\(longKey.suffix(150))”: the key has 1025 bytes: "
+          + "at most 1024 are allowed",
         "“logo”: the value has 1048577 bytes: at most 1048576 are allowed",
         "“lease”: the time to live is 0.0 seconds: it must be positive",
       ]
