@@ -209,6 +209,7 @@
         files += [certificate, key]
       }
       var resolvers = NameResolverRegistry.defaults
+      resolvers.removeFactory(ofType: NameResolvers.DNS.self)
       resolvers.registerFactory(RotatingResolver(turn: turn))
       do {
         return try Transport(
