@@ -51,6 +51,8 @@ struct Liveness: Sendable {
         continue
       }
       guard case .waiting(let time) = watches[index].state, time <= node.clock else { continue }
+      // Another handshake would add to the overload for which packets are waiting.
+      guard node.connections.delay < node.interval.quarter else { continue }
       watches[index].state = .connecting(node.open(.liveness, to: slot, for: .liveness))
     }
     for observation in observations where !observation.isSample && watches.count < Self.limit {
