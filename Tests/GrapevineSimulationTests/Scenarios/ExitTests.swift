@@ -115,6 +115,16 @@ import Testing
     #expect(simulation.engine(at: 1).livenessCounts == (3, 3))
   }
 
+  @Test func `an observer opens no liveness connection while its dials are slow`() throws {
+    let simulation = try Self.settled(4)
+    simulation.mutate(1) { engine, _ in engine.recordDialDelay(.seconds(10)) }
+    simulation.resetStreams(of: 1)
+    try simulation.run(for: .seconds(15))
+    #expect(simulation.engine(at: 1).livenessCounts == (0, 3))
+    try simulation.run(for: .seconds(10))
+    #expect(simulation.engine(at: 1).livenessCounts == (3, 3))
+  }
+
   @Test func `observers try a proxied member once, and a proxy restart raises no suspicion`() throws
   {
     let simulation = try Self.settled(4, before: { $0.restartProxy(of: 1) })

@@ -83,6 +83,20 @@ import Testing
     #expect(a.member(named: "mute")?.isLive == true)
   }
 
+  @Test func `A crash from before a node joined is no warning`() async throws {
+    let (a, b) = (try makeNode("a"), try makeNode("b"))
+    try await b.join([a.address.description])
+    try await eventually("a knows b") { a.liveMemberCount == 2 }
+    b.close()
+    try await eventually("b is down") { a.member(named: "b")?.isDown == true }
+    let sink = Sink(.info)
+    let newcomer = try makeNode("c") { $0.logSink = sink }
+    defer { for node in [a, newcomer] { node.close() } }
+    try await newcomer.join([a.address.description])
+    try await eventually("the crash is logged") { sink.has(.info, "member is down", b.id) }
+    #expect(!sink.has(.warning, "member is down", b.id))
+  }
+
   @Test func `Rejected plaintext packets are logged with exponential back-off`() async throws {
     let sink = Sink(.info)
     let sealed = try makeNode("a") {

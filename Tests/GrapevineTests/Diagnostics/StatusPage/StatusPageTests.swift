@@ -142,6 +142,13 @@ import Testing
     #expect(try await nodes[0].get("/ready").code == 200)
   }
 
+  @Test func `An encrypted node can serve its metrics, and still hide its keys`() async throws {
+    let keyring = try TestKeyring(.random())
+    let node = try makePage("a") { ($0.sealer, $0.statusPage) = (keyring, .metrics) }
+    #expect(try await node.get("/metrics").code == 200)
+    #expect(try await node.get("/members/a").code == 403)
+  }
+
   @Test func `A request may arrive in pieces, and an invalid one gets the right status code`()
     async throws
   {
