@@ -11,7 +11,8 @@ import Testing
 
   private static let prefix = ClusterKey<Int>("k/")
 
-  @Test(.slow, arguments: 1...8 as ClosedRange<UInt64>)
+  // Eight clusters at once would starve the suites that run beside this one.
+  @Test(.slow, .serialized, arguments: 1...8 as ClosedRange<UInt64>)
   func `The last snapshot of every view matches the members' current keys`(seed: UInt64)
     async throws
   {
