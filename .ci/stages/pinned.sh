@@ -1,7 +1,13 @@
-# Catches the return of a fault that a seed of the simulator once found.
+# Catches the return of a fault that a seed of the simulator once found, and faults in more of the
+# fixed seeds than the gate has time for.
 source .ci/lib/eval.sh
 
 once build_release
+evaluated simulate --seed 0 --seeds 56
+evaluated simulate-locks --runs 100
+evaluated simulate-locks --majority --runs 100
+evaluated simulate-messages --runs 50
+
 pinned=$(sed 's/#.*//' .ci/seeds | grep 0x)
 for seed in $pinned; do
   evaluated simulate --seed "$seed" >"$results/seed" || fail "$(<"$results/seed")"

@@ -4,16 +4,16 @@ source .ci/lib/eval.sh
 
 once build_release
 scenarios_repeat 1
-same_twice simulate --seed 0 --seeds 56
+same_twice simulate --seed 0 --seeds 16
 exits_with 2 "$eval_program" simulate --fault never-judge
 
 evaluated idle --duration 1h --loss 0.25
 grep -E '"false_down": 0,?$' "$results/evaluated.json" || fail "a live member was declared down"
 evaluated compare-detection --runs 2
 same_twice locks --runs 5
-same_twice simulate-locks --runs 100
-same_twice simulate-locks --majority --runs 100
-same_twice simulate-messages --runs 50
+same_twice simulate-locks --runs 25
+same_twice simulate-locks --majority --runs 25
+same_twice simulate-messages --runs 15
 same_twice compare losses --nodes 16 --runs 10
 same_twice survey --nodes 16 --runs 10
 evaluated survey --nodes 48 --runs 100
