@@ -1,6 +1,7 @@
 # Catches a change that breaks an earlier release's programs, or a cluster with its nodes. The
 # releases are those in the table of CHANGELOG.md.
 source .ci/lib/pages.sh
+source .ci/lib/releases.sh
 source .ci/lib/interface.sh
 
 home=$PWD/.build-compatibility
@@ -69,7 +70,7 @@ for_each_release() {
 }
 
 needs_namespaces
-mapfile -t releases < <(sed -nE 's/^\| ([0-9][^ ]*) \| `?([^ `]*).*/\1 \2/p' CHANGELOG.md)
+mapfile -t releases < <(list_releases)
 ((${#releases[@]} >= 2)) || fail "the table of releases in CHANGELOG.md is not understood"
 once build_debug
 once build_consumers
