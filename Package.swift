@@ -241,24 +241,24 @@ let package = Package(
   traits: [
     .trait(
       name: "Encryption",
-      description: "Adds Keyring, which seals all traffic; see docs/operations/encryption.md."
+      description: "Adds Keyring, which seals all traffic; see docs/operations/security.md."
     ),
-    .trait(name: "Fuzzing", description: "Makes fuzz a libFuzzer program; see CONTRIBUTING.md."),
+    .trait(name: "Fuzzing", description: "Links fuzz with libFuzzer; see docs/internals."),
     .trait(
       name: "PlantedFaults",
       description: "Lets tests enable deliberate bugs in the engine; never use it in production."
     ),
-    .trait(name: "SwiftLog", description: "Adds SwiftLogSink; see docs/guides/integrations.md."),
+    .trait(name: "SwiftLog", description: "Adds SwiftLogSink; see docs/guides/service.md."),
     .trait(
       name: "SwiftMetrics",
-      description: "Adds MetricsPublisher; see docs/guides/integrations.md."
+      description: "Adds MetricsPublisher; see docs/guides/service.md."
     ),
     .trait(
       name: "ServiceLifecycle",
-      description: "Adds NodeService; see docs/guides/integrations.md."
+      description: "Adds NodeService; see docs/guides/service.md."
     ),
-    .trait(name: "Tracing", description: "Traces send and ask; see docs/guides/integrations.md."),
-    .trait(name: "Etcd", description: "Adds EtcdLockStore; see docs/guides/integrations.md."),
+    .trait(name: "Tracing", description: "Traces send and ask; see docs/guides/service.md."),
+    .trait(name: "Etcd", description: "Adds EtcdLockStore; see docs/guides/locks.md."),
     .trait(name: "GRPC", description: "Adds GossipService; see docs/guides/transports.md."),
     .default(enabledTraits: []),
   ],

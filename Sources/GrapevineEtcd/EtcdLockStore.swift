@@ -7,7 +7,7 @@
   /// let store = try await EtcdLockStore(.init(endpoints: ["http://etcd:2379"], prefix: "shards"))
   /// let placement = node.attach(try HashRing<Peer>(tokensPerNode: 256))
   /// try await node.withLocks(prefix: "shards", placement: placement, store: store) { ring in
-  ///   try await ring.serve(["orders", "stock"]) { try await serve($0.key, fencing: $0.epoch) }
+  ///   try await ring.serve(["orders", "stock"]) { try await work(on: $0.key, fencing: $0.epoch) }
   /// }
   /// await store.close()
   /// ```

@@ -12,7 +12,6 @@ let settings: [SwiftSetting] = [
 
 let programs = [
   "CacheInvalidation": "cache-invalidation.swift",
-  "Carts": "carts.swift",
   "ConfigRollout": "config-rollout.swift",
   "FileSearch": "file-search.swift",
   "FirstProgram": "first-program.swift",

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs the examples ServiceRegistry, LeaderElection, Presence and Carts of FOLDER as processes, and
-# stops and kills some of them.
+# Runs the examples ServiceRegistry, LeaderElection and Presence of FOLDER as processes, and stops
+# and kills some of them.
 #
 #   Tests/Consumer/services.sh FOLDER
 set -Eeuo pipefail
@@ -84,15 +84,3 @@ shows 7000 '^bob is available on server-7001$'
 kill -9 $!
 shows 7000 '^bob is offline$'
 ! grep 'alice is offline' "$folder/7000" || exit 1
-end_all
-
-echo '--- a cart keeps its items when its server is replaced'
-carts=$(realpath "$1/Carts")
-cd "$folder"
-stdbuf -oL "$carts" 7000 <<<'cart-17 apple' >"$folder/7000" &
-server=$!
-shows 7000 '^apple 1$'
-kill -TERM "$server"
-stdbuf -oL "$carts" 7001 <<<'cart-17 pear' >"$folder/7001" &
-wait "$server"
-shows 7001 '^pear 2$'

@@ -6,29 +6,21 @@ import Testing
 
 /// Tests that the pages show the same figures of other systems as the report.
 @Suite struct BaselineTests {
-  private func page(_ path: String, contains text: String) throws -> Bool {
+  private let table: [String] = PeerTable.lines(Baseline.peers)
+
+  private func page(_ path: String) throws -> String {
     let root = #filePath.split(separator: "/").dropLast(3).joined(separator: "/")
-    return try readFile("/\(root)/\(path)").contains(text)
+    return try readFile("/\(root)/\(path)")
   }
 
-  @Test(arguments: ["README.md", "docs/performance.md"])
-  func `a page shows the recorded run of peers`(path: String) throws {
-    let table = PeerTable.lines(Baseline.peers).joined(separator: "\n")
-    #expect(try page(path, contains: "\n\n\(table)\n\n"), "\n\(table)")
+  @Test func `the manual shows the recorded run of peers`() throws {
+    let text = table.joined(separator: "\n")
+    #expect(try page("docs/performance.md").contains("\n\n\(text)\n\n"), "\n\(text)")
   }
 
-  @Test(arguments: [System.kite, .chitchat, .ckit, .swimSwift])
-  func `the manual shows the version and figures of another system`(system: System) throws {
-    let cells = [Quantity.update, .crash, .traffic, .memory].map { quantity in
-      let own = quantity.baselines.filter { $0.system == system && $0.nodes == 64 && $0.loss == 0 }
-      return own.isEmpty ? "–" : own.map(text).joined(separator: "; ")
-    }
-    let row = ([system.rawValue, system.version] + cells).joined(separator: " | ")
-    #expect(try page("docs/performance.md", contains: "\n| \(row) |\n"), "\(row)")
-  }
-
-  private func text(_ baseline: Baseline) -> String {
-    let values = baseline.range.map { [$0.lowerBound, $0.upperBound] } ?? [baseline.value]
-    return values.map(PageText.number).joined(separator: " to ") + " (\(baseline.settings))"
+  @Test func `the README repeats only rows of that run`() throws {
+    let paragraphs = try page("README.md").split(separator: "\n\n")
+    let rows = try #require(paragraphs.first { $0.hasPrefix(table[0]) }).split(separator: "\n")
+    #expect(rows.count > 2 && rows.allSatisfy { table.contains(String($0)) })
   }
 }

@@ -104,7 +104,8 @@ import Testing
     }
     // The stub reports 16 KiB for 16 nodes.
     #expect(page.contains("Grapevine · nodes: 16 · KiB per node: 16</title>"))
-    #expect(page.contains("kite (100 ms) · nodes: 64 · bytes/s per node: 29,583</title>"))
+    let bytes = PageText.number(try #require(Baseline.traffic.first).value)
+    #expect(page.contains("memberlist · nodes: 64 · bytes/s per node: \(bytes)</title>"))
   }
 
   @Test(.slow) func `apart from its metadata, the page is determined by the seed`()

@@ -83,7 +83,8 @@ import Testing
 
   @Test func `a range is drawn as a bar and appears in the tooltip`() {
     let point = Plot.Point(5, 10, label: "here", range: 1...100)
-    let text = plot([.init(name: "one", style: .of(.kite), shape: .marks, points: [point])]).svg
+    let text = plot([.init(name: "one", style: .of(.memberlist), shape: .marks, points: [point])])
+      .svg
     #expect(text.contains("x1=\"50%\" x2=\"50%\" y1=\"100%\" y2=\"50%\""), "\(text)")
     #expect(text.contains("up: 1 to 100</title>"))
     #expect(text.contains(">here</text>"))

@@ -3,7 +3,7 @@ import GrapevineCore
 import GrapevineSimulation
 import Testing
 
-/// Checks each preset against the figures in docs/performance.md, in virtual time.
+/// Checks each preset against its recorded figures, in virtual time.
 @Suite(.computing) struct PresetTests {
   private struct Figures {
     var idleBytes = 0.0
@@ -26,7 +26,7 @@ import Testing
       ("lan", 100, [120, 2.8, 2.5, 2.7]), ("wan", 100, [60, 8.5, 7, 1.55]),
     ]
   )
-  func `A preset matches its documented figures within 20 percent`(
+  func `A preset matches its recorded figures within 20 percent`(
     name: String,
     latency: Int,
     told: [Double]

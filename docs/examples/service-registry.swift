@@ -1,3 +1,4 @@
+import Glibc
 import Grapevine
 
 // ServiceRegistry PORT URL offers a service; ServiceRegistry PORT only watches.
@@ -8,10 +9,15 @@ let configuration = Node.Configuration(
 )
 let web = ClusterKey<String>("service/web")
 
-try await withNode(configuration, leavingOn: [.sigterm, .sigint], drain: .seconds(3)) { node in
-  if arguments.count > 1 { try node.set(web, arguments[1]) }
-  try await node.waitForSeeds()
-  for await servers in node.view(of: web) {
-    print("web is at", servers.values.sorted())
+do {
+  try await withNode(configuration, leavingOn: [.sigterm, .sigint], drain: .seconds(3)) { node in
+    if arguments.count > 1 { try node.set(web, arguments[1]) }
+    try await node.waitForSeeds()
+    for await servers in node.view(of: web) {
+      print("web is at", servers.values.sorted())
+    }
   }
+} catch {
+  print(error)
+  exit(1)
 }

@@ -3,8 +3,8 @@ package import GrapevineCore
 /// Logs the events of a run, one aligned line per event.
 ///
 /// A line shows the virtual time in seconds, the node, the kind of event and its details. A
-/// datagram is logged when it is delivered or dropped. `CONTRIBUTING.md` explains how to read a
-/// trace.
+/// datagram is logged when it is delivered or dropped. `docs/internals/testing.md` explains how to
+/// read a trace.
 package struct Trace: Sendable {
   private let write: @Sendable (String) -> Void
 

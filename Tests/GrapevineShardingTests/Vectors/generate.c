@@ -1,7 +1,7 @@
 /*
  * Prints placements by which those of GrapevineSharding are checked.
  *
- * It is written from the algorithms as docs/guides/sharding.md states them, and from the
+ * It is written from the algorithms as docs/internals/placement.md states them, and from the
  * specification of XXH64 (0.1.1), not from the Swift code: every token is hashed anew as a whole,
  * every search looks at all there is, and qsort sorts. `.ci/run vectors` compares what it prints
  * with vectors.txt.

@@ -5,7 +5,7 @@ import GrapevineTransport
 import Testing
 
 extension HostileTests {
-  /// Demonstrates the attacks on an unauthenticated cluster that docs/operations/security.md
+  /// Demonstrates the attacks on an unauthenticated cluster that docs/internals/threats.md
   /// admits.
   ///
   /// If one of these tests fails because the weakness was fixed, update that page.

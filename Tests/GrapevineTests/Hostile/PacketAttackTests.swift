@@ -102,7 +102,7 @@ extension HostileTests {
       let names = arena.honest.map(\.id) + [arena.victimID, stranger]
       let count = Arena.hasFullSize ? 10_000 : 500
       try await arena.withstand("packets forged in the names of members") {
-        // Forged entries are another matter: see docs/operations/security.md.
+        // Forged entries are another matter: see docs/internals/threats.md.
         let spoken = [PacketKind.delta, .push, .ack].map(\.rawValue)
         let forged = names.flatMap { id in
           Forger(id).oneOfEach(to: key, at: socket.endpoint).filter { !spoken.contains($0[3]) }

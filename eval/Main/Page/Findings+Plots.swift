@@ -25,13 +25,12 @@ extension Findings {
       trend(of: .update, by: .sizes, curves(.sizes, figures)).captioned(
         "spread-by-size",
         "Updates by number of nodes",
-        "The time until all nodes have an update. Bars of other systems go from p50 to p99; "
-          + "they gossip every 100 ms, ckit and memberlist every 200 ms, Grapevine every 500 ms."
+        "The time until all nodes have an update. Bars of other systems go from p50 to the slowest."
       ),
       trend(of: .update, by: .losses, curves(.losses, figures)).captioned(
         "spread-by-loss",
         "Updates by packet loss",
-        "The same with \(nodesText) (other systems: 64) and packet loss."
+        "The same with \(nodesText) and packet loss."
       ),
     ]
   }
@@ -41,7 +40,6 @@ extension Findings {
       Findings.cumulativePoints(of: reach.completions.map { $0 / 1_000 }, among: reach.runCount)
     }
     let figures: KeyValuePairs<String, Column> = ["p50": .crash, "worst": .crashMax]
-    let withoutBaselines = Quantity(title: Quantity.crash.title, column: .crash, baselines: [])
     return [
       detection.captioned(
         "detection",
@@ -59,12 +57,12 @@ extension Findings {
         "detection-by-size",
         "Crash detection by number of nodes",
         "From a crash until all survivors report the node as down, with each system's default "
-          + "settings; kite, whose time grows with its interval, at 100 ms."
+          + "settings."
       ),
-      trend(of: withoutBaselines, by: .losses, curves(.losses, figures)).captioned(
+      trend(of: .crash, by: .losses, curves(.losses, figures)).captioned(
         "detection-by-loss",
         "Crash detection by packet loss",
-        "The same with \(nodesText) and packet loss. There are no such figures for other systems."
+        "The same with \(nodesText) and packet loss."
       ),
     ]
   }
@@ -113,11 +111,8 @@ extension Findings {
       let label = trial.options.interval.text
       return Column.crash.value(in: trial.json).map { Plot.Point(bytes, $0, label: label) }
     }
-    let defaultCrashes = System.allCases.compactMap { own in
-      Baseline.crashes.first { $0.system == own }
-    }
-    let others = baselineSeries(defaultCrashes) { crash in
-      Baseline.traffic.first { $0.system == crash.system && $0.nodes == crash.nodes }?.value ?? 0
+    let others = baselineSeries(Baseline.crashes) { crash in
+      Baseline.traffic.first { $0.system == crash.system }?.value ?? 0
     }
     let series = [Plot.Series(name: "Grapevine, by interval", points: points)] + others
     let x = Plot.Axis(Quantity.traffic.title, .decades(of: series.xValues))

@@ -46,9 +46,8 @@ extension Findings {
 
   /// Plots a quantity by cluster size or by packet loss, for Grapevine and the other systems.
   func trend(of quantity: Quantity, by set: ComparisonSet, _ ours: [Plot.Series]) -> Plot {
-    let baselines = quantity.baselines.filter { set == .sizes ? $0.loss == 0 : $0.nodes == 64 }
-    let series =
-      ours + baselineSeries(baselines) { set == .sizes ? Double($0.nodes) : $0.loss * 100 }
+    let baselines = set == .sizes ? quantity.baselines : []
+    let series = ours + baselineSeries(baselines) { _ in Double(Baseline.nodes) }
     let (low, high) = (series.xValues.reduce(16, min), series.xValues.reduce(256, max))
     let sizes = ComparisonSet.sizesCompared.map(Double.init).filter { low...high ~= $0 }
     let x =
@@ -74,19 +73,12 @@ extension Findings {
 
   /// Returns a series for each system that has a result in `baselines`.
   func baselineSeries(_ baselines: [Baseline], at xValue: (Baseline) -> Double) -> [Plot.Series] {
-    // Offset the marks if they all have the same x value, so that they don't overlap.
-    let spacing = Set(baselines.map(xValue)).count == 1 ? 5 : 0
-    return System.allCases.enumerated().compactMap { index, system in
-      let own = baselines.filter { $0.system == system }
-      guard let first = own.first else { return nil }
-      return Plot.Series(
-        name: first.name,
-        style: .of(system),
-        shape: own.count > 1 ? .line : .marks,
-        points: own.map { Plot.Point(xValue($0), $0.value, range: $0.range) }.sorted {
-          $0.x < $1.x
-        },
-        xOffset: (2 * index + 1 - System.allCases.count) * spacing
+    baselines.map { baseline in
+      Plot.Series(
+        name: baseline.system.rawValue,
+        style: .of(baseline.system),
+        shape: .marks,
+        points: [Plot.Point(xValue(baseline), baseline.value, range: baseline.range)]
       )
     }
   }

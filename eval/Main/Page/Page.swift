@@ -109,10 +109,9 @@ struct Page: Sendable {
 
   private static let footer = """
     <footer>
-    <p>The other systems ran unchanged over loopback sockets: memberlist in eval peers, with one \
-    process per node, and the rest with all nodes in one process. Versions: \
-    \(System.allCases.map { "\($0.rawValue) (\($0.version))" }.joined(separator: ", ")). kite is \
-    the gossip package of piko. Machines differ, so compare ratios rather than last digits.</p>
+    <p>The other systems ran with their defaults, and with one process per node. Versions: \
+    \(System.allCases.map { "\($0.rawValue) (\($0.version))" }.joined(separator: ", ")). \
+    Machines differ, so compare ratios rather than last digits.</p>
     <p>Percentiles are measured values, by the nearest rank: with fewer than 100 runs, p99 is the \
     slowest one.</p>
     </footer>
@@ -135,7 +134,7 @@ extension Page {
     let crash = "all survivors of \(size) report a crash"
     return [
       tile("an update reaches \(size)", .update, in: defaultTrial, "p50; p99 \(p99) ms; simulated"),
-      tile(crash, .crash, in: defaultTrial, "p50; worst \(worst) s; simulated", bound: " or more"),
+      tile(crash, .crash, in: defaultTrial, "p50; worst \(worst) s; simulated"),
       tile(
         "idle traffic per node, \(size)",
         .traffic,
@@ -150,14 +149,13 @@ extension Page {
     _ title: String,
     _ quantity: Quantity,
     in figures: JSON,
-    _ note: String,
-    bound: String = ""
+    _ note: String
   ) -> String? {
     guard let value = quantity.column.value(in: figures) else { return nil }
-    let others = quantity.baselines.filter { $0.nodes == findings.base.nodes && $0.loss == 0 }
-    let best = others.min { $0.lowest < $1.lowest }.map {
-      "<span>best other system: \(PageText.number($0.lowest)) \(quantity.unit)\(bound), "
-        + "\($0.system.rawValue), \($0.settings)</span>"
+    let others = findings.base.nodes == Baseline.nodes ? quantity.baselines : []
+    let best = others.min { $0.value < $1.value }.map {
+      "<span>\($0.system.rawValue), on real sockets: \(PageText.number($0.value)) "
+        + "\(quantity.unit)</span>"
     }
     return "<div class=\"tile\"><span class=\"what\">\(title)</span>"
       + "<b>\(PageText.number(value)) \(quantity.unit)</b><span>\(note)</span>\(best ?? "")</div>"

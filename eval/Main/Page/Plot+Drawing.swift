@@ -64,7 +64,6 @@ extension Plot {
   }
 
   private func elements(_ series: Series) -> [String] {
-    let transform = series.xOffset == 0 ? "" : " transform=\"translate(\(series.xOffset) 0)\""
     let vertices = self.vertices(of: series).map { vertex in
       "\(NumberText.trimmed(vertex.x, 1)),\(NumberText.trimmed(vertex.y, 1))"
     }
@@ -72,7 +71,7 @@ extension Plot {
       #"<svg viewBox="0 0 1000 1000" preserveAspectRatio="none" width="100%" height="100%">"#
       + "<polyline class=\"line\"\(series.style.dashAttribute) "
       + "points=\"\(vertices.joined(separator: " "))\"/></svg>"
-    return ["<g class=\"\(series.style.cssClasses)\"\(transform)>"]
+    return ["<g class=\"\(series.style.cssClasses)\">"]
       + (vertices.count > 1 ? [line] : [])
       + (series.shape == .steps ? [] : series.points.map { mark($0, series) }) + ["</g>"]
   }

@@ -49,8 +49,6 @@ struct Plot: Sendable {
     var style = Style()
     var shape = Shape.line
     let points: [Point]
-    /// A horizontal offset in pixels that keeps marks from overlapping.
-    var xOffset = 0
   }
 
   enum Shape: Sendable {
@@ -78,9 +76,6 @@ struct Plot: Sendable {
     case square = "M-3.6 -3.6h7.2v7.2h-7.2z"
     case triangle = "M0 -4.8L4.6 3.4L-4.6 3.4z"
     case diamond = "M0 -5.2L4.4 0L0 5.2L-4.4 0z"
-    case cross = "M-3.6 -3.6L3.6 3.6M-3.6 3.6L3.6 -3.6"
-    case plus = "M-4.6 0H4.6M0 -4.6V4.6"
-    case wedge = "M0 4.8L4.6 -3.4L-4.6 -3.4z"
   }
 }
 
@@ -92,7 +87,7 @@ extension Plot.Style {
 
   /// Returns the style for another system, which is the same in every plot.
   static func of(_ system: System) -> Plot.Style {
-    let marks: [Plot.Mark] = [.square, .triangle, .wedge, .diamond, .cross, .plus]
+    let marks: [Plot.Mark] = [.triangle, .diamond]
     let index = System.allCases.firstIndex(of: system) ?? 0
     return Plot.Style(color: index + 1, dash: "6 4", mark: marks[index], isOurs: false)
   }

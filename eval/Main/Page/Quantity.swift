@@ -21,7 +21,7 @@ struct Quantity: Sendable {
     baselines: Baseline.crashes
   )
   static let traffic = Self(title: "bytes/s per node", column: .bytes, baselines: Baseline.traffic)
-  static let memory = Self(title: "KiB per node", column: .memory, baselines: Baseline.memory)
+  static let memory = Self(title: "KiB per node", column: .memory, baselines: [])
 }
 
 extension Column {

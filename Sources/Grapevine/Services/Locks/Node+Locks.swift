@@ -35,7 +35,7 @@ extension Node {
   /// ```swift
   /// try await node.withLocks(prefix: "shards") { ring in
   ///   let lock = try await ring.lock("shard-7")
-  ///   try await lock.perform { try await serve("shard-7", fencing: lock.epoch) }
+  ///   try await lock.perform { try await work(on: "shard-7", fencing: lock.epoch) }
   /// }
   /// ```
   ///
@@ -82,7 +82,7 @@ extension Node {
   /// let placement = node.attach(try HashRing<Peer>(tokensPerNode: 256))
   /// try await node.changeShardState(to: .participant)
   /// try await node.withLocks(prefix: "shards", placement: placement, evenly: shards) { ring in
-  ///   try await ring.serve(shards) { lock in try await serve(lock.key, fencing: lock.epoch) }
+  ///   try await ring.serve(shards) { lock in try await work(on: lock.key, fencing: lock.epoch) }
   /// }
   /// ```
   ///

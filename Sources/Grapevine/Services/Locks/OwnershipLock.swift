@@ -10,7 +10,7 @@ import GrapevineTransport
 /// ```swift
 /// let lock = try await ring.lock("shard-7")
 /// try await lock.perform {
-///   try await serve("shard-7", fencing: lock.epoch)
+///   try await work(on: "shard-7", fencing: lock.epoch)
 /// }
 /// ```
 public final class OwnershipLock: Sendable {

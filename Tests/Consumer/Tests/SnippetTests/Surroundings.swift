@@ -23,7 +23,7 @@ var ring: LockRing { preconditionFailure("a piece of documentation is run") }
 
 var secret: String { "" }
 
-func serve(_ shard: String, fencing epoch: UInt64) async throws {}
+func work(on shard: String, fencing epoch: UInt64) async throws {}
 
 func runJobs(fencing epoch: UInt64) async throws {}
 

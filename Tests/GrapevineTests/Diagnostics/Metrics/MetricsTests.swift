@@ -183,7 +183,7 @@ import Testing
     )
   }
 
-  /// Checks the figures in `docs/operations/metrics.md` and ``NodeMetrics/withoutPeers``.
+  /// Checks the figures in ``NodeMetrics/withoutPeers``.
   @Test func `1,000 members produce about 8,100 samples, or 133 without peers`() async throws {
     let nodes = try await makeCluster("web-1", "web-2", "web-3", "web-4", "web-5", "web-6")
     // A node observes about three others, and hears of the rest now and then. The rings are random,

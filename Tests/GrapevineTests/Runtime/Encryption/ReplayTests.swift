@@ -34,7 +34,7 @@ extension EncryptionTests {
       #expect(pair.allSatisfy { $0.liveMemberCount == 2 })
     }
 
-    /// Checks what docs/operations/security.md says about a receiver without replay state: it
+    /// Checks what docs/internals/threats.md says about a receiver without replay state: it
     /// accepts a replayed handshake once, but nothing after it.
     @Test(.hearsAll)
     func `A stream replayed to a freshly started node ends after its handshake`()

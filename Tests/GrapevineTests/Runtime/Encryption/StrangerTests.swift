@@ -74,7 +74,7 @@ extension EncryptionTests {
       #expect(plain.memberCount == 1 && pair.allSatisfy { $0.memberCount == 2 })
     }
 
-    /// Tries the attacks that docs/operations/security.md lists for a plaintext cluster.
+    /// Tries the attacks that docs/internals/threats.md lists for a plaintext cluster.
     @Test func `An attacker without a key can't read state, forge packets or steal a name`()
       async throws
     {
