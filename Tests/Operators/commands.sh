@@ -77,7 +77,7 @@ echo '--- wrong keys'
 key=()
 expect 0 '^web-1: hello' ask --control "$folder/control" echo hello
 expect 0 '^web-2 ' members --control "$folder/control"
-expect 1 'use grapevine with --key-file' members
+expect 1 'use grapevine with --control or --key-file' members
 openssl rand -hex 32 >"$folder/other"
 expect 1 'key or certificate was refused' ask --key-file "$folder/other" --join-timeout 1s echo
 printf '# keys\r\n\r\nsecret\r\n' >"$folder/other"
