@@ -289,4 +289,13 @@ def containers():
         before=["unshare", "-pf", "sh", "-c", '"$@" && ! kill -0 "$(cat up)"', "-"])
 
 
+@scene
+def without_proc():
+    node()
+    # libdispatch looks at its threads only if work is waiting at that moment.
+    for _ in range(8):
+        run("lead", "job", "--", "true",
+            before=["unshare", "-m", "sh", "-c", 'mount -t tmpfs none /proc && exec "$@"', "-"])
+
+
 run_scenes()
