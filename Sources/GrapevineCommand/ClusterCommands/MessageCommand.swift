@@ -38,6 +38,11 @@ struct MessageCommand: Sendable {
     try node.broadcast(topic, payload)
     let isDelivered = await node.waitForDelivery(atMost: timeout)
     try Task.checkCancellation()
+    let abandoned = node.abandonedMembers(on: topic).map { ByteText.word($0.name) }
+    guard abandoned.isEmpty else {
+      let names = abandoned.sorted().joined(separator: ", ")
+      throw CommandError("\(names) did not acknowledge the message: try grapevine reach")
+    }
     guard isDelivered else {
       throw CommandError("some members did not acknowledge the message within \(timeout.text)")
     }

@@ -60,4 +60,9 @@ extension Engine {
   package mutating func hasDeliveredMessages() -> Bool {
     node.isSuperseded || messaging.isDelivered(&node)
   }
+
+  /// Returns the live members that lack broadcasts, but that ``hasDeliveredMessages()`` ignores.
+  package mutating func abandonedMembers(on topic: String) -> [MemberID] {
+    messaging.abandonedMembers(on: topic, &node)
+  }
 }

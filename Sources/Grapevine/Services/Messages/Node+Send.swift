@@ -121,4 +121,9 @@ extension Node {
   package func waitForDelivery(atMost limit: Duration) async -> Bool {
     await Departure(node: self, drain: .zero).waitForDelivery(atMost: limit)
   }
+
+  /// Returns the live members that lack broadcasts, but have stalled too long to be awaited.
+  package func abandonedMembers(on topic: String) -> [MemberID] {
+    runtime.withEngine { engine, _ in engine.abandonedMembers(on: topic) }
+  }
 }

@@ -37,6 +37,10 @@ struct Messaging: Sendable {
     return isDone
   }
 
+  func abandonedMembers(on topic: String, _ node: inout LocalNode) -> [MemberID] {
+    outgoing.broadcastChannel(on: topic)?.abandonedMembers(&node) ?? []
+  }
+
   func verifyLimits(_ limits: GossipConfiguration.Messages) throws(BrokenInvariant) {
     let count = max(outgoing.table.count, incoming.count, dormant.count)
     try require(count <= limits.channelLimit, "\(count) channels")

@@ -207,12 +207,18 @@ extension OutgoingChannel {
 // MARK: Retention
 
 extension OutgoingChannel {
-  /// Returns whether the live members have acknowledged every message.
+  /// Returns whether the live members have acknowledged every message, or are abandoned.
   func isDelivered(_ node: inout LocalNode) -> Bool {
     if let member = target.member, !node.members.isLive(member) { return true }
     let end = channel.log.end.offset
     return unsentSize == 0
       && !transmitter.recipients.contains { $0.lacks(end) && isAwaited($0, &node) }
+  }
+
+  /// Returns the live members that lack messages, but have stalled too long to be awaited.
+  func abandonedMembers(_ node: inout LocalNode) -> [MemberID] {
+    transmitter.recipients.filter { $0.lacks(channel.log.end.offset) && !isAwaited($0, &node) }
+      .compactMap { node.members.slot(of: $0.key) }.map { node.members.id(inSlot: $0) }
   }
 
   /// Drops the oldest messages for as long as `isNeeded` returns true.

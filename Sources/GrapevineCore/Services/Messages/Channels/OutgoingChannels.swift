@@ -28,6 +28,10 @@ struct OutgoingChannels: Sendable {
     return table.size - shared.update(table)
   }
 
+  func broadcastChannel(on topic: String) -> OutgoingChannel? {
+    ids[Address(topic: NameKey(name: topic), target: .everyone)].flatMap { table[$0] }
+  }
+
   /// Sends a message to every target, or to none if any channel is full.
   mutating func send(
     _ bytes: [UInt8],
