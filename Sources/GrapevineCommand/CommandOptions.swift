@@ -36,6 +36,7 @@ extension CommandOptions {
     variables: OptionVariables = OptionVariables()
   ) throws {
     self.init()
+    if command == .lead { node.statusPage = .local }
     let leading = Array(arguments.prefix { $0 != "--" })
     let names = (command.rawValue, "grapevine \(command) --help")
     var words: [Argument] = []
@@ -149,6 +150,8 @@ extension CommandOptions {
         + "turns the wait off. It has no effect with --majority-of."
     )
     .duration(\.node.minorityWait, "0s..24h", "0s or 2min").limited(to: [.lead]),
+    NodeOptions.statusPageOption.describingDefault { _ in "local" }
+      .applied(to: \Self.node).limited(to: [.lead]),
     Row("--stop-timeout TIME", "The time between SIGTERM and SIGKILL when COMMAND is stopped.")
       .duration(\.stopTimeout, "0s..24h", "500ms or 30s").limited(to: [.lead, .watch]),
     Row("--timeout TIME", "How long to wait for an answer.")

@@ -292,10 +292,35 @@ def containers():
 @scene
 def without_proc():
     node()
+    hidden = ["unshare", "-m", "sh", "-c", 'mount -t tmpfs none /proc && exec "$@"', "-"]
     # libdispatch looks at its threads only if work is waiting at that moment.
     for _ in range(8):
-        run("lead", "job", "--", "true",
-            before=["unshare", "-m", "sh", "-c", 'mount -t tmpfs none /proc && exec "$@"', "-"])
+        result = run("lead", "job", "--", "true", before=hidden)
+        assert b"/proc is not mounted" in result.stderr, result
+
+
+@scene
+def broadcast_to_deaf_member():
+    node()
+    start("node", "--name=deaf", "--bind=:7009", "--join=:7000")
+    wait_for("the member", lambda: b"deaf" in run("members").stdout)
+    run("broadcast", "topic")
+    # The member stays live, because it can still send and dial.
+    subprocess.run(["nft", "table inet deaf { chain input { type filter hook input priority 0; "
+                    "udp dport 7009 drop; tcp dport 7009 tcp flags == syn drop; }; }"], check=True)
+    # The sender stops waiting for it after 30 s.
+    result = run("broadcast", "--timeout=40s", "topic", status=1)
+    assert b"deaf did not acknowledge" in result.stderr, result
+
+
+@scene
+def page_of_lead():
+    node()
+    for port, options, status in [(7001, [], 0), (7002, ["--status-page=off"], 1)]:
+        start("lead", f"--bind=:{port}", *options, f"job-{port}", "--",
+              "sh", "-c", f"echo >{port}; sleep 60")
+        wait_for("the job", lambda: text(str(port)))
+        run("members", f":{port}", status=status)
 
 
 run_scenes()

@@ -20,8 +20,6 @@ struct LeadCommand: Sendable {
     guard options.operands.count == 1, !options.trailing.isEmpty, options.operands[0] != "" else {
       throw Subcommand.lead.usageError
     }
-    var options = options
-    options.node.statusPage = .local
     self.options = options
     election = try options.operands[0].operandText()
     var command = ChildCommand(commandLine: options.trailing, stopTimeout: options.stopTimeout)
@@ -32,6 +30,9 @@ struct LeadCommand: Sendable {
 
   func run() throws -> CInt {
     guard command.checkExecutable() else { return ChildCommand.notFoundStatus }
+    if access("/proc/self", F_OK) != 0 {
+      log.warn(about: "/proc is not mounted: the command's daemons can't be stopped", [:])
+    }
     // Ignore Ctrl-Z: it would stop only this process, and the command would keep running without
     // the lock.
     for number in [SIGTSTP, SIGTTIN, SIGTTOU] { signal(number, SIG_IGN) }

@@ -91,6 +91,18 @@ extension NodeOptions {
       }
   }
 
+  static let statusPageOption =
+    Row(
+      "--status-page WHO",
+      "Who can read members, keys and values by HTTP on the node's port: off (nobody), local "
+        + "(this machine) or network (all who reach the port). metrics is like local, but all "
+        + "can read /metrics and the probes."
+    )
+    .choice(
+      \.statusPage,
+      ["off": .off, "local": .local, "metrics": .metrics, "network": .network]
+    )
+
   private static let nodeOnlyOptions: [Row] = [
     controlOption("Serves this user's commands, such as grapevine set, on a Unix socket at PATH."),
     Row(
@@ -127,16 +139,7 @@ extension NodeOptions {
       "The node's part in sharding: a participant owns keys, a viewer doesn't."
     )
     .choice(\.state, ["viewer": .viewer, "participant": .participant]),
-    Row(
-      "--status-page WHO",
-      "Who can read members, keys and values by HTTP on the node's port: off (nobody), local "
-        + "(this machine) or network (all who reach the port). metrics is like local, but all "
-        + "can read /metrics and the probes."
-    )
-    .choice(
-      \.statusPage,
-      ["off": .off, "local": .local, "metrics": .metrics, "network": .network]
-    ),
+    statusPageOption,
     Row("--page-host NAME", "A host name under which a network page answers. Repeat it for more.")
       .accepts("a host name without a port") { $0.pageHosts.append(try $1.text()) }.repeatable,
     Row("--show-encrypted", "Lets the status page show an encrypted cluster, unencrypted.")
