@@ -137,6 +137,11 @@ let testSupport: [Target] = [
     dependencies: ["GrapevineCore", "GrapevineTransport"],
     path: "Tests/Support/TestSupport"
   ),
+  .target(
+    name: "TestNodes",
+    dependencies: ["Grapevine", "GrapevineTesting", "GrapevineTransport"],
+    path: "Tests/Support/TestNodes"
+  ),
   .target(name: "ShiftedClock", path: "Tests/Support/ShiftedClock"),
   .target(name: "CallFilter", path: "Tests/Support/CallFilter"),
   .executableTarget(
@@ -183,7 +188,7 @@ let tests: [Target] = [
     name: "GrapevineTests",
     dependencies: [
       "Grapevine", "GrapevineEncryption", "GrapevineTransport", "GrapevineCore", "GrapevineHashing",
-      "GrapevineTesting", "NodeProcess", "TestSupport",
+      "GrapevineFoundation", "GrapevineTesting", "NodeProcess", "TestNodes", "TestSupport",
     ]
   ),
   .testTarget(
@@ -193,7 +198,7 @@ let tests: [Target] = [
   .testTarget(
     name: "GrapevineTestingTests",
     dependencies: [
-      "Grapevine", "GrapevineFoundation", "GrapevineTesting", "GrapevineTransport", "TestSupport",
+      "Grapevine", "GrapevineTesting", "GrapevineTransport", "TestNodes", "TestSupport",
     ]
   ),
   .testTarget(

@@ -17,6 +17,8 @@ echo leak:formWeakReference >"$results/suppressions"
 export LSAN_OPTIONS=suppressions=$PWD/$results/suppressions
 tested_slowly "$tests" --filter '^(FuzzTests|GrapevineHashingTests)\.'
 # Only the core reads lies and known weaknesses. Tests with time limits run one by one.
+in_memory='Dialer|FailureReport|Leader|ManyViews|Scope|ShardedService|Starting|Stopping'
+in_memory+='|TypedMessage|UnwatchedKeys|View|Zone'
 tested_slowly "$tests" --no-parallel \
-  --filter '^Grapevine(Transport|Testing)Tests\.|HostileTests' \
+  --filter "^Grapevine(Transport|Testing)Tests\.|^GrapevineTests\.(Hostile|$in_memory)Tests" \
   --skip "$unsanitized|HostileTests/(Lies|KnownWeaknesses)"

@@ -1,6 +1,7 @@
 import TestSupport
 import Grapevine
 import GrapevineTesting
+import TestNodes
 import Testing
 
 /// Listening, dialing and accepting on an in-memory network.

@@ -2,6 +2,7 @@ import TestSupport
 import Grapevine
 import GrapevineTesting
 import GrapevineTransport
+import TestNodes
 import Testing
 
 /// Real nodes on an in-memory network.

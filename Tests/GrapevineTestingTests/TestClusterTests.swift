@@ -1,6 +1,7 @@
 import TestSupport
 import Grapevine
 import GrapevineTesting
+import TestNodes
 import Testing
 
 @Suite(.inTurn, .timeLimit(.minutes(5))) struct TestClusterTests {

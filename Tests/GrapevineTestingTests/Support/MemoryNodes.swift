@@ -10,22 +10,6 @@ extension TestCluster {
   }
 }
 
-/// Starts a node with a short gossip interval.
-func makeNode(
-  _ name: String,
-  on network: MemoryNetwork,
-  _ adjust: (inout Node.Configuration) -> Void = { _ in }
-) throws -> Node {
-  var configuration = Node.Configuration()
-  configuration.logSink = nil
-  configuration.use(network)
-  configuration.name = name
-  configuration.gossip.interval = .milliseconds(30)
-  configuration.gossip.streamTimeout = .seconds(2)
-  adjust(&configuration)
-  return try Node(configuration)
-}
-
 /// The number of sockets that this process has open.
 func socketCount() -> Int {
   guard let directory = opendir("/proc/self/fd") else { return 0 }

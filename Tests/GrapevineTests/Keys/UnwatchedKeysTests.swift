@@ -1,6 +1,7 @@
 import GrapevineTesting
 import GrapevineTransport
 import TestSupport
+import TestNodes
 import Testing
 
 @testable import Grapevine

@@ -2,6 +2,7 @@ import TestSupport
 import Grapevine
 import GrapevineTesting
 import GrapevineTransport
+import TestNodes
 import Testing
 
 /// Compares the views of real nodes with a model of the members' keys, under random events.

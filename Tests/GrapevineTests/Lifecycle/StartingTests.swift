@@ -2,6 +2,7 @@ import Grapevine
 import GrapevineTesting
 import GrapevineTransport
 import TestSupport
+import TestNodes
 import Testing
 
 /// Tests what a new node knows when it reports that it has joined.

@@ -2,17 +2,8 @@ import TestSupport
 import Grapevine
 import GrapevineTesting
 import GrapevineTransport
+import TestNodes
 import Testing
-
-/// A timeout that is long enough even on a busy machine.
-let testTimeout = Duration.seconds(120)
-
-/// Relaxes failure detection, so that a busy machine causes no down members or lost locks.
-@Sendable func tolerateStalls(_ configuration: inout Node.Configuration) {
-  configuration.gossip.interval = .milliseconds(100)
-  configuration.gossip.suspicionGrace = 100
-  configuration.gossip.singleSuspicionGrace = 1_000
-}
 
 @Suite(.inTurn, .timeLimit(.minutes(5))) struct ViewTests {
   private let load = ClusterKey<Int>("load")

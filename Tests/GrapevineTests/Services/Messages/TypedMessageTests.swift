@@ -4,6 +4,7 @@ import Grapevine
 import GrapevineFoundation
 import GrapevineTesting
 import GrapevineTransport
+import TestNodes
 import Testing
 
 @Suite(.inTurn, .timeLimit(.minutes(5))) struct TypedMessageTests {

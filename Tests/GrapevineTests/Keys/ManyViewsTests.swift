@@ -1,6 +1,7 @@
 import GrapevineCore
 import GrapevineTesting
 import TestSupport
+import TestNodes
 import Testing
 
 @testable import Grapevine

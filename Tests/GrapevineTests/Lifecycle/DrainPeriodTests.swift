@@ -3,7 +3,7 @@ import Grapevine
 import GrapevineTransport
 import Testing
 
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct HandOverTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct DrainPeriodTests {
   /// A duration longer than any test, so a wait never ends by timing out.
   private let endless = Duration.seconds(3_600)
 

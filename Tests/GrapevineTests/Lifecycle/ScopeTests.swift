@@ -3,6 +3,7 @@ import TestSupport
 import Grapevine
 import GrapevineTesting
 import GrapevineTransport
+import TestNodes
 import Testing
 
 /// Tests `withNode`; Tests/Consumer/services.sh covers signals, with real processes.

@@ -2,6 +2,7 @@ import TestSupport
 import GrapevineCore
 import GrapevineTesting
 import GrapevineTransport
+import TestNodes
 import Testing
 
 @testable import Grapevine

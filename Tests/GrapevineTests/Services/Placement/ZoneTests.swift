@@ -3,6 +3,7 @@ import GrapevineCore
 import GrapevineSharding
 import GrapevineTesting
 import TestSupport
+import TestNodes
 import Testing
 
 @Suite(.inTurn, .timeLimit(.minutes(5))) struct ZoneTests {

@@ -2,6 +2,7 @@ import Grapevine
 import GrapevineTesting
 import GrapevineTransport
 import TestSupport
+import TestNodes
 import Testing
 
 /// Tests the steps by which a node stops, and handlers that don't stop.

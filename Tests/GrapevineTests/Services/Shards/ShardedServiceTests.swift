@@ -2,6 +2,7 @@ import GrapevineCore
 import GrapevineTesting
 import GrapevineTransport
 import TestSupport
+import TestNodes
 import Testing
 
 @testable import Grapevine

@@ -2,6 +2,7 @@ import TestSupport
 import Grapevine
 import GrapevineTesting
 import GrapevineTransport
+import TestNodes
 import Testing
 
 @Suite(.inTurn, .timeLimit(.minutes(5))) struct DialerTests {
