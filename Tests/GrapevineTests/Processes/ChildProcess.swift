@@ -13,19 +13,7 @@ final class ChildProcess: Sendable {
 
   /// Starts the program that the first word names, either as a path or as a name on `PATH`.
   init(_ words: [String]) throws(SystemFailure) {
-    var ends: [CInt] = [-1, -1]
-    let type = CInt(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
-    guard socketpair(AF_UNIX, type, 0, &ends) == 0 else {
-      throw SystemFailure(call: "socketpair", code: errno)
-    }
-    defer { close(ends[1]) }
-    do {
-      id = try spawn(words.map { Array($0.utf8) }, files: [ends[1], ends[1]])
-    } catch {
-      close(ends[0])
-      throw error
-    }
-    socket = ends[0]
+    (id, socket) = try spawnOnSocket(words)
   }
 
   deinit {

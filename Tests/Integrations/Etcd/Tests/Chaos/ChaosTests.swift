@@ -41,7 +41,7 @@ import Testing
   {
     let deployment = try await Deployment(memberCount: 0)
     let earlier = try deployment.readHistory().violations.count
-    try await deployment.network.cut(
+    try deployment.cut(
       Array(deployment.hosts[..<2]),
       from: Array(deployment.hosts[2...])
     )
@@ -110,20 +110,20 @@ import Testing
   private func inject(_ fault: Fault, into deployment: Deployment, hosts: [String], member: Etcd)
     async throws
   {
-    let (network, etcd) = (deployment.network, deployment.members.map(\.host))
+    let etcd = deployment.members.map(\.host)
     let others = deployment.hosts.filter { !hosts.contains($0) }
     switch fault {
     case .kill, .restart:
       for host in hosts { try await deployment.killWorker(on: host) }
       for host in hosts where fault == .restart { try await deployment.startWorker(on: host) }
     case .pause: for host in hosts { deployment.worker(on: host)?.pause() }
-    case .cutFromEtcd: try await network.cut(hosts, from: etcd)
-    case .cutFromMember: try await network.cut(deployment.hosts, from: [member.host])
-    case .loseResponses: try await network.drop(from: etcd, to: hosts)
-    case .split: try await network.cut(hosts, from: others)
+    case .cutFromEtcd: try deployment.cut(hosts, from: etcd)
+    case .cutFromMember: try deployment.cut(deployment.hosts, from: [member.host])
+    case .loseResponses: try deployment.drop(from: etcd, to: hosts)
+    case .split: try deployment.cut(hosts, from: others)
     case .isolate:
       // The workers keep one member, which has no quorum unless it is the only one.
-      try await network.cut(hosts + [member.host], from: others + etcd.filter { $0 != member.host })
+      try deployment.cut(hosts + [member.host], from: others + etcd.filter { $0 != member.host })
     case .killMember: try await member.kill()
     case .restartEtcd:
       for member in deployment.members { try await member.kill() }

@@ -1,11 +1,12 @@
 import Foundation
+import Synchronization
 
 /// Worker processes and an etcd cluster, with one network namespace per process.
 final class Deployment {
   static let keys = (0..<6).map { "shard-\($0)" }
 
-  let hosts = (1...3).map { "10.77.1.\($0)" }
-  let network: Network
+  let hosts: [String] = (1...3).map(NetworkLab.address)
+  private let lab: NetworkLab
   let members: [Etcd]
   /// All worker processes, including killed ones.
   private var processes: [Child] = []
@@ -15,10 +16,10 @@ final class Deployment {
 
   /// With no etcd members, the workers use the built-in store.
   init(memberCount: Int) async throws {
-    let etcdHosts = (0..<memberCount).map { "10.77.2.\($0 + 1)" }
-    network = try await Network(hosts: hosts + etcdHosts)
-    members = try etcdHosts.map { [network] in
-      try Etcd(host: $0, port: 2379, among: etcdHosts, launcher: network.launcher(on: $0))
+    let etcdHosts = (4..<4 + memberCount).map(NetworkLab.address)
+    lab = try Child.launching.withLock { _ in try NetworkLab(hosts: 3 + memberCount) }
+    members = try etcdHosts.map { [lab] in
+      try Etcd(host: $0, port: 2379, among: etcdHosts, launcher: lab.launcher(on: lab.host(at: $0)))
     }
     try await Etcd.start(members)
     try await repair()
@@ -42,12 +43,26 @@ final class Deployment {
     let endpoints = members.indices.map { members[($0 + processes.count) % members.count].url }
     let lists = [[program], [host], hosts, Self.keys, endpoints].map { $0.joined(separator: ",") }
     running[host] = processes.count
-    processes.append(try await Child(network.launcher(on: host) + lists))
+    processes.append(try await Child(lab.launcher(on: lab.host(at: host)) + lists))
+  }
+
+  /// Silently drops the packets in one direction.
+  func drop(from sources: [String], to destinations: [String]) throws {
+    for source in try sources.map(lab.host) {
+      for destination in try destinations.map(lab.host) {
+        try lab.drop(PacketFilter(.goesTo(host: destination)), sentBy: source)
+      }
+    }
+  }
+
+  func cut(_ hosts: [String], from others: [String]) throws {
+    try drop(from: hosts, to: others)
+    try drop(from: others, to: hosts)
   }
 
   /// Ends all faults.
   func repair() async throws {
-    try await network.heal()
+    for host in 1...lab.hostCount { try lab.dropNothing(at: host) }
     for member in members { try await member.launch() }
     for host in hosts {
       worker(on: host)?.resume()
@@ -92,5 +107,14 @@ final class Deployment {
       let warnings = lines.filter { !$0.hasPrefix("holds") && !$0.hasPrefix("settled") }
       return (warnings.suffix(10) + lines.suffix(5)).map { "\(host): \($0)\n" }
     }.joined()
+  }
+}
+
+extension NetworkLab {
+  fileprivate func host(at address: String) throws -> Int {
+    guard let host = (1...hostCount).first(where: { Self.address(of: $0) == address }) else {
+      throw Failure("there is no host \(address)")
+    }
+    return host
   }
 }

@@ -20,7 +20,7 @@ final class Child: Sendable {
   /// leak into a child.
   ///
   /// Foundation closes a child's descriptors only up to the highest that it saw just before.
-  private static let launching = Mutex(fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 900))
+  static let launching = Mutex(fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 900))
 
   private let process = Process()
   private let folder: Folder

@@ -1,15 +1,13 @@
 import Glibc
-import Grapevine
-import GrapevineTransport
 
 /// A shell that runs commands as root in its own network, mount and PID namespaces.
 ///
 /// If this process isn't root, the shell also gets a user namespace. Everything that the commands
 /// create, including daemons, disappears with the shell. The shell exits when its input closes,
 /// even if this process is killed.
-final class LabShell: Sendable {
-  private let process: ChildProcess
-  private let state = Locked((count: 0, output: [UInt8]()))
+final class LabShell {
+  private let process: (id: pid_t, socket: CInt)
+  private var commandCount: Int = 0
   private let isRoot = getuid() == 0
 
   /// The timeout for a command in milliseconds; commands normally take only a few.
@@ -19,7 +17,7 @@ final class LabShell: Sendable {
     let users = isRoot ? [] : ["--user", "--map-root-user"]
     do {
       let namespaces = ["--mount", "--net", "--pid", "--fork", "--kill-child"]
-      process = try ChildProcess(["unshare"] + users + namespaces + ["sh"])
+      process = try spawnOnSocket(["unshare"] + users + namespaces + ["sh"])
     } catch {
       throw NoLab(reason: "\(error)")
     }
@@ -31,14 +29,18 @@ final class LabShell: Sendable {
 
   deinit {
     close(process.socket)
+    kill(process.id, SIGKILL)
+    waitpid(process.id, nil, 0)
   }
 }
 
 /// The reason why the network lab can't run on this machine.
-struct NoLab: Error, CustomStringConvertible {
-  let reason: String
+package struct NoLab: Error, CustomStringConvertible {
+  package let reason: String
 
-  var description: String {
+  package init(reason: String) { self.reason = reason }
+
+  package var description: String {
     """
     \(reason)
     Tests of the network make network namespaces of their own. They need Linux with veth, bridge, \
@@ -52,19 +54,11 @@ extension LabShell {
   /// Runs a command to completion and returns its output.
   @discardableResult
   func run(_ command: String) throws(NoLab) -> String {
-    let result = state.withLock { state -> Result<String, NoLab> in
-      state.count += 1
-      let mark = "end of \(state.count):"
-      let line = "{ \(command)\n} </dev/null 2>&1; echo \"\(mark) $?\"\n"
-      let bytes = Array(line.utf8)
-      _ = bytes.withUnsafeBytes {
-        send(process.socket, $0.baseAddress, $0.count, CInt(MSG_NOSIGNAL))
-      }
-      return Result { () throws(NoLab) in
-        try readOutput(until: mark, of: command, &state.output)
-      }
-    }
-    return try result.get()
+    commandCount += 1
+    let mark = "end of \(commandCount):"
+    let line = "{ \(command)\n} </dev/null 2>&1; echo \"\(mark) $?\"\n"
+    _ = send(process.socket, line, line.utf8.count, CInt(MSG_NOSIGNAL))
+    return try readOutput(until: mark, of: command)
   }
 
   /// Returns a command prefix that runs a program in the network namespace of `host`.
@@ -77,18 +71,14 @@ extension LabShell {
     return ["nsenter"] + users + ["--net=\(folder)/root/run/netns/\(host)"] + mounts
   }
 
-  private func readOutput(
-    until mark: String,
-    of command: String,
-    _ output: inout [UInt8]
-  ) throws(NoLab) -> String {
+  private func readOutput(until mark: String, of command: String) throws(NoLab) -> String {
+    var output: [UInt8] = []
     var buffer = [UInt8](repeating: 0, count: 4_096)
     while true {
       let text = String(decoding: output, as: UTF8.self)
       if text.hasSuffix("\n"), let found = text.split(separator: "\n").last,
         found.hasPrefix(mark)
       {
-        output = []
         let printed = String(text.dropLast(found.count + 1))
         guard found == "\(mark) 0" else { throw NoLab(reason: "\(command)\n\(printed)") }
         return printed

@@ -52,6 +52,22 @@ package func spawn(
   return id
 }
 
+/// Starts a program whose standard input and output are one socket, which the caller must close.
+package func spawnOnSocket(_ words: [String]) throws(SystemFailure) -> (id: pid_t, socket: CInt) {
+  var ends: [CInt] = [-1, -1]
+  let type = CInt(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
+  guard socketpair(AF_UNIX, type, 0, &ends) == 0 else {
+    throw SystemFailure(call: "socketpair", code: errno)
+  }
+  defer { close(ends[1]) }
+  do {
+    return (try spawn(words.map { Array($0.utf8) }, files: [ends[1], ends[1]]), ends[0])
+  } catch {
+    close(ends[0])
+    throw error
+  }
+}
+
 /// Returns the path of a program of this package, which is built beside the test runner.
 package func builtProgram(_ name: String) throws(SystemFailure) -> String {
   var path = [CChar](repeating: 0, count: Int(PATH_MAX))

@@ -1,24 +1,22 @@
-import Grapevine
-import GrapevineTransport
-import Testing
-
 /// A virtual network of hosts on this machine, for reproducing the faults of real networks.
 ///
 /// Each host is a network namespace, connected by a cable (a veth pair) to a switch (a bridge).
 /// Faults are injected at the cables. Everything lives in private namespaces and disappears when
 /// the lab is released.
-final class NetworkLab: Sendable {
+///
+/// The package in `Tests/Integrations` links to this folder, which therefore imports only Glibc.
+package final class NetworkLab {
   /// The number of hosts, which are numbered from 1.
-  let hostCount: Int
+  package let hostCount: Int
   /// The address family that nodes bind to by default.
-  let family: AddressFamily
+  package let family: AddressFamily
   private let shell: LabShell
-  private let filterCount = Locked(0)
+  private var filterCount: Int = 0
   /// Whether processes see the files that the lab has mounted over the system's.
   private let sharesMounts: Bool
 
   /// Creates the hosts and divides them evenly among a chain of switches.
-  init(
+  package init(
     hosts: Int,
     switches: Int = 1,
     family: AddressFamily = .ipv4,
@@ -57,7 +55,7 @@ final class NetworkLab: Sendable {
   }
 
   /// Assigns a host its standard address.
-  func giveAddress(to host: Int) throws(NoLab) {
+  package func giveAddress(to host: Int) throws(NoLab) {
     switch family {
     case .ipv4:
       try run("ip -n host\(host) address add \(Self.address(of: host))/24 dev eth0")
@@ -68,69 +66,27 @@ final class NetworkLab: Sendable {
   }
 }
 
-enum AddressFamily: CaseIterable, Sendable {
+package enum AddressFamily: CaseIterable, Sendable {
   case ipv4, ipv6
 }
 
 extension NetworkLab {
-  static func address(of host: Int) -> String { "10.77.0.\(host)" }
-  static func longAddress(of host: Int) -> String { "fd77::\(host)" }
-  static func number(ofHost host: Int) -> UInt32 { 10 << 24 | 77 << 16 | UInt32(host) }
+  package static func address(of host: Int) -> String { "10.77.0.\(host)" }
+  package static func longAddress(of host: Int) -> String { "fd77::\(host)" }
+  package static func number(ofHost host: Int) -> UInt32 { 10 << 24 | 77 << 16 | UInt32(host) }
 
-  /// Starts a node in a child process on `host`, through the `launcher` command if there is one.
-  func start(
-    _ name: String,
-    on host: Int,
-    bind: String? = nil,
-    interval: Duration,
-    expiry: Duration = .seconds(60),
-    options: [String] = [],
-    launcher: [String] = []
-  ) throws -> ChildNode {
-    let own =
-      switch family {
-      case .ipv4: "\(Self.address(of: host)):7000"
-      case .ipv6: "[\(Self.longAddress(of: host))]:7000"
-      }
-    return try ChildNode(
-      name,
-      bind: bind ?? own,
-      interval: interval,
-      expiry: expiry,
-      options: options,
-      launcher: shell.launcher(in: "host\(host)", sharesMounts: sharesMounts) + launcher
-    )
-  }
-
-  /// Starts node `a` on host 1, `b` on host 2 and so on, and waits until they know each other.
-  func startAll(
-    interval: Duration,
-    expiry: Duration = .seconds(60),
-    options: [String] = []
-  ) async throws -> [ChildNode] {
-    var nodes: [ChildNode] = []
-    for (letter, host) in zip("abcdefgh", 1...hostCount) {
-      nodes.append(
-        try start(
-          String(letter),
-          on: host,
-          interval: interval,
-          expiry: expiry,
-          options: options
-        )
-      )
-    }
-    try await gather(nodes, interval: interval)
-    return nodes
+  /// Returns a command prefix that runs a program on `host`.
+  package func launcher(on host: Int) -> [String] {
+    shell.launcher(in: "host\(host)", sharesMounts: sharesMounts)
   }
 
   /// Runs a command in the switches' namespace, from which the hosts' namespaces are visible.
   @discardableResult
-  func run(_ command: String) throws(NoLab) -> String { try shell.run(command) }
+  package func run(_ command: String) throws(NoLab) -> String { try shell.run(command) }
 
   /// Runs a command on `host`.
   @discardableResult
-  func run(_ command: String, on host: Int) throws(NoLab) -> String {
+  package func run(_ command: String, on host: Int) throws(NoLab) -> String {
     try run("ip netns exec host\(host) \(command)")
   }
 }
@@ -138,61 +94,60 @@ extension NetworkLab {
 // MARK: Faults
 extension NetworkLab {
   /// Pulls the host's cable out of the switch.
-  func unplug(_ host: Int) throws(NoLab) { try run("ip link set port\(host) down") }
+  package func unplug(_ host: Int) throws(NoLab) { try run("ip link set port\(host) down") }
 
-  func plug(_ host: Int) throws(NoLab) { try run("ip link set port\(host) up") }
+  package func plug(_ host: Int) throws(NoLab) { try run("ip link set port\(host) up") }
 
   /// Cuts the cable between two switches.
-  func unplugTrunk(_ number: Int) throws(NoLab) { try run("ip link set trunk\(number) down") }
+  package func unplugTrunk(_ number: Int) throws(NoLab) {
+    try run("ip link set trunk\(number) down")
+  }
 
-  func plugTrunk(_ number: Int) throws(NoLab) { try run("ip link set trunk\(number) up") }
+  package func plugTrunk(_ number: Int) throws(NoLab) { try run("ip link set trunk\(number) up") }
 
   /// Sets the MTU of `host` and its switch port; larger packets sent to it are silently dropped.
-  func setMaximumUnit(_ size: Int, of host: Int) throws(NoLab) {
+  package func setMaximumUnit(_ size: Int, of host: Int) throws(NoLab) {
     try run("ip -n host\(host) link set eth0 mtu \(size) && ip link set port\(host) mtu \(size)")
   }
 
-  func setMaximumUnitOfTrunk(_ size: Int, _ number: Int) throws(NoLab) {
+  package func setMaximumUnitOfTrunk(_ size: Int, _ number: Int) throws(NoLab) {
     try run("ip link set trunk\(number) mtu \(size) && ip link set trunk\(number)far mtu \(size)")
   }
 
   /// Limits the host's bandwidth in both directions, with a half-second queue at each end.
-  func setRate(_ rate: String, of host: Int) throws(NoLab) {
+  package func setRate(_ rate: String, of host: Int) throws(NoLab) {
     let line = "root tbf rate \(rate) burst 4000 latency 500ms"
     try run("tc -n host\(host) qdisc replace dev eth0 \(line)")
     try run("tc qdisc replace dev port\(host) \(line)")
   }
 
   /// Drops matching packets that `host` sends.
-  func drop(_ filter: PacketFilter, sentBy host: Int) throws(NoLab) {
+  package func drop(_ filter: PacketFilter, sentBy host: Int) throws(NoLab) {
     try add(filter, to: "port\(host) ingress")
   }
 
   /// Drops matching packets that are sent to `host`.
-  func drop(_ filter: PacketFilter, onWayTo host: Int) throws(NoLab) {
+  package func drop(_ filter: PacketFilter, onWayTo host: Int) throws(NoLab) {
     try add(filter, to: "port\(host) egress")
   }
 
   /// Removes all filters from the host's cable.
-  func dropNothing(at host: Int) throws(NoLab) {
+  package func dropNothing(at host: Int) throws(NoLab) {
     try run("tc filter del dev port\(host) ingress; tc filter del dev port\(host) egress")
   }
 
   /// Returns the number of packets that the filters on the host's cable have dropped.
-  func dropCount(at host: Int) throws(NoLab) -> Int {
+  package func dropCount(at host: Int) throws(NoLab) -> Int {
     let words = try run("tc -s qdisc show dev port\(host) clsact").split { " (,\n".contains($0) }
     guard let index = words.firstIndex(of: "dropped") else { return 0 }
     return Int(words[index + 1]) ?? 0
   }
 
   private func add(_ filter: PacketFilter, to place: String) throws(NoLab) {
-    let priority = filterCount.withLock { count in
-      count += 1
-      return count
-    }
+    filterCount += 1
     try run(
       """
-      tc filter add dev \(place) priority \(priority) \
+      tc filter add dev \(place) priority \(filterCount) \
       bpf direct-action bytecode '\(filter.bytecode)'
       """
     )

@@ -1,9 +1,9 @@
 /// A kernel rule that drops the packets that meet all its conditions.
 ///
 /// It is a classic BPF program that runs on a host's switch port.
-struct PacketFilter {
+package struct PacketFilter: Sendable {
   /// A condition that a packet must meet to be dropped.
-  enum Condition {
+  package enum Condition: Sendable {
     case isDatagram
     case goesTo(host: Int)
     case comesFrom(host: Int)
@@ -15,7 +15,7 @@ struct PacketFilter {
 
   let conditions: [Condition]
 
-  init(_ conditions: Condition...) {
+  package init(_ conditions: Condition...) {
     self.conditions = conditions
   }
 }
