@@ -224,6 +224,15 @@ let tests: [Target] = [
   .testTarget(name: "TidyTests", dependencies: ["TestSupport"]),
 ]
 
+// `swift test` compiles the suites in the folders named Slow only if it will run them.
+if Context.environment["SLOW"] == nil, Context.environment["FULL"] == nil {
+  let withSlowSuites: Set<String> = [
+    "EvalTests", "GrapevineCoreTests", "GrapevineShardingTests", "GrapevineSimulationTests",
+    "GrapevineTests",
+  ]
+  for target in tests where withSlowSuites.contains(target.name) { target.exclude.append("Slow") }
+}
+
 let package = Package(
   name: "Grapevine",
   // SwiftPM adds the other executables when this is the root package. So a dependent package sees

@@ -24,7 +24,13 @@ build_tests() {
 
 # What `swift test` builds.
 build_debug() { build_tests .build; }
-debug_tests=.build/debug/GrapevinePackageTests.xctest
+
+# The same with the slow suites. The program is copied, because the next quick build replaces it.
+build_slow() {
+  SLOW=1 build_tests .build
+  install .build/debug/GrapevinePackageTests.xctest "$debug_tests"
+}
+debug_tests=.build/debug/AllTests.xctest
 
 static=(--static-swift-stdlib -Xswiftc -warnings-as-errors --scratch-path .build-static)
 eval_program=.build-static/release/eval
@@ -95,8 +101,9 @@ build_mutable() {
     for target in package.targets where target.name == "GrapevineCore" {
       target.swiftSettings?.append(.unsafeFlags(["-assert-config", "Debug"]))
     }'
-  built --build-tests --disable-xctest -c release --traits PlantedFaults -Xswiftc -enable-testing \
-    -debug-info-format none --package-path .build-mutable/package --scratch-path .build-mutable
+  SLOW=1 built --build-tests --disable-xctest -c release --traits PlantedFaults \
+    -Xswiftc -enable-testing -debug-info-format none \
+    --package-path .build-mutable/package --scratch-path .build-mutable
 }
 mutable_tests=.build-mutable/release/GrapevinePackageTests.xctest
 
@@ -112,7 +119,7 @@ build_some_tests() {
     }
     package.targets.removeAll { !kept.contains($0.name) }
     package.products.removeAll { !kept.contains($0.name == "grapevine" ? "GrapevineMain" : $0.name) }'
-  build_tests ".build-$1" --package-path ".build-$1/package" "${@:3}"
+  SLOW=1 build_tests ".build-$1" --package-path ".build-$1/package" "${@:3}"
 }
 
 # Tests that no sanitizer runs, because it multiplies their time: those with networks of their own,

@@ -72,7 +72,7 @@ for_each_release() {
 needs_namespaces
 mapfile -t releases < <(list_releases)
 ((${#releases[@]} >= 2)) || fail "the table of releases in CHANGELOG.md is not understood"
-once build_debug
+once build_slow
 once build_consumers
 once build_release
 once build_optimized Writers

@@ -2,6 +2,6 @@
 # the default limits are made for.
 source .ci/lib/builds.sh
 
-once build_debug
+once build_slow
 in_real_time
 FULL=1 tested_slowly "$debug_tests" --filter HostileTests

@@ -8,7 +8,7 @@ needs nft nftables
 needs conntrack conntrack
 needs socat socat
 needs promtool prometheus
-once build_debug
+once build_slow
 in_real_time
 tested_slowly "$debug_tests" --skip "$engine_tests|HostileTests"
 tested_slowly "$debug_tests" --filter "$timed_tests" --no-parallel

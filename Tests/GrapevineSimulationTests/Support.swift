@@ -1,6 +1,9 @@
 import GrapevineCore
 import GrapevineSimulation
 
+/// An announcement with the majority flag, and without locks.
+let voterAnnouncement: [UInt8] = [5] + Array(repeating: 0, count: 10)
+
 extension Simulation {
   /// Creates a cluster of `node-0`, `node-1`, … in which the other nodes join `node-0`.
   static func cluster(

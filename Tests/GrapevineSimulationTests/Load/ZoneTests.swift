@@ -101,7 +101,7 @@ import Testing
     simulation.eventHandler = { if case .detail(.crowdedZone) = $0.event { warningCount += 1 } }
     for node in 0..<3 {
       try simulation.mutate(node) {
-        try $0.joinRing(scope, terms, announcing: FairnessTests.voter, now: $1)
+        try $0.joinRing(scope, terms, announcing: voterAnnouncement, now: $1)
       }
     }
     try simulation.run(for: .seconds(55))

@@ -7,7 +7,8 @@ extension Trait where Self == ConditionTrait {
   /// Runs only with `SLOW=1` or `FULL=1`.
   ///
   /// Use it for a test that needs more than Swift (such as network namespaces or another program),
-  /// can fail on a busy machine, or computes for over half a second in a debug build.
+  /// can fail on a busy machine, or computes for over half a second in a debug build. If all
+  /// tests of a suite need it, move the suite to its target's folder `Slow` instead.
   public static var slow: Self {
     .enabled("it needs SLOW=1") {
       if !runsSlowTests { _ = notice }
