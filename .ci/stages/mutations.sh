@@ -9,30 +9,30 @@ tests_notice() {
   echo "$1: $2 fail"
 }
 
-# One of the 200 seeds from $2 on must fail with the mutation $1: by a violation, a lack of
+# One of the first 200 seeds must fail with the mutation $1: by a violation, a lack of
 # convergence, or a trap.
 seeds_notice() {
   local status=0 log=$results/mutation
-  bounded "$program" simulate --fault "$1" --seed "$2" --seeds 200 >"$log" 2>&1 || status=$?
+  bounded "$program" simulate --fault "$1" --seed 0 --seeds 200 >"$log" 2>&1 || status=$?
   grep -aq '^failed: seed' "$log" || fail "200 seeds did not catch $1 (status $status)"
   ((status == 1 || status == 3 || status > 128)) || fail "$1 ended with status $status"
   echo "$1: $(grep -aA 1 -m 1 '^failed: seed' "$log" | cut -c 1-120 | paste -sd ' ')"
 }
 
-# With the mutation $1, one of the $3 seeds from $2 on must break its promise, in the scenario of
+# With the mutation $1, one of the first $2 seeds must break its promise, in the scenario of
 # the remaining arguments.
 trials_notice() {
   local seed status log=$results/mutation pattern="${promises[$1]}: node"
-  for ((seed = $2; seed < $2 + $3; seed++)); do
+  for ((seed = 1; seed <= $2; seed++)); do
     status=0
-    bounded "$program" "${@:4}" --seed $seed --runs 1 --fault "$1" >"$log" 2>&1 || status=$?
+    bounded "$program" "${@:3}" --seed $seed --runs 1 --fault "$1" >"$log" 2>&1 || status=$?
     ((status <= 1)) || fail "$1 ended with status $status"
     if ((status == 1)) && grep -aq "$pattern" "$log"; then
       echo "$1: seed $seed: $(grep -am 1 "$pattern" "$log" | cut -c 1-120)"
       return
     fi
   done
-  fail "the check of ${promises[$1]} did not catch $1 in $3 seeds"
+  fail "the check of ${promises[$1]} did not catch $1 in $2 seeds"
 }
 
 needs readelf binutils
@@ -45,41 +45,37 @@ done
 mapfile -t mutations < <("$program" simulate --list-faults | awk 'NR > 1 { print $1 }')
 ((${#mutations[@]} >= 10)) || fail "too few mutations are listed"
 declare -A promises=(
-  [lock-outlasts-pause]=exclusion [lock-forgets-grants]=fencing [lock-drops-on-report]=stability
+  [lock-outlasts-pause]=exclusion [lock-drops-on-report]=stability
   [lock-ignores-grace]=stability [lock-waits-for-owner]=progress [lock-stands-in-at-once]=economy
   [lock-ignores-minority]=stability [lock-skips-drain]=exclusion [lock-keeps-stale-list]=progress
-  [majority-votes-at-once]=exclusion [majority-leaver-votes]=exclusion
   [majority-needs-half]=exclusion [majority-lists-nobody]=exclusion
   [majority-forgets-early]=exclusion [majority-trusts-down]=exclusion
   [majority-keeps-claim]=exclusion [majority-skips-stop]=exclusion [majority-never-probes]=progress
   [message-waits-for-slowest]=delay [message-ignores-congestion]=traffic
+)
+# Random faults rarely give the order of events that shows these, so each has a directed test. The
+# other rules of leases without a promise above have theirs in LeaseTests too.
+declare -A directed=(
+  [lock-forgets-grants]='has held the lock since' [load-never-shares]='share the pushes'
+  [majority-votes-at-once]='a new member abstains' [majority-leaver-votes]='a leaving member abstains'
 )
 
 # Some check must notice the mutation $1.
 notice() {
   local mutation=$1 results=$results/$1
   mkdir -p "$results"
-  if [[ $mutation == lock-forgets-grants ]]; then
-    # One seed in several hundred shows each of these three faults. The search starts at a known one.
-    trials_notice "$mutation" 553 1000 simulate-locks
-  elif [[ $mutation == majority-votes-at-once ]]; then
-    trials_notice "$mutation" 261 1000 simulate-locks --majority
-  elif [[ $mutation == majority-leaver-votes ]]; then
-    trials_notice "$mutation" 483 1000 simulate-locks --majority
+  if [[ -v directed[$mutation] ]]; then
+    tests_notice "$mutation" "${directed[$mutation]}"
   elif [[ $mutation == lock-* ]]; then
-    trials_notice "$mutation" 1 100 simulate-locks
+    trials_notice "$mutation" 100 simulate-locks
   elif [[ $mutation == majority-* && -v promises[$mutation] ]]; then
-    trials_notice "$mutation" 1 200 simulate-locks --majority
+    trials_notice "$mutation" 200 simulate-locks --majority
   elif [[ $mutation == majority-* ]]; then
-    # Random faults rarely give the order of events that these rules are for.
     tests_notice "$mutation" LeaseTests
   elif [[ $mutation == message-* ]]; then
-    trials_notice "$mutation" 1 30 simulate-messages
-  elif [[ $mutation == load-never-shares ]]; then
-    # Few seeds have enough writes to exceed the budget without sharing.
-    seeds_notice "$mutation" 540
+    trials_notice "$mutation" 30 simulate-messages
   else
-    seeds_notice "$mutation" 0
+    seeds_notice "$mutation"
   fi
 }
 

@@ -16,10 +16,11 @@ private struct Ring {
   private(set) var round: (sequence: SequenceNumber, at: Instant) = (0, .zero)
   private(set) var claimedEpochs: Set<LockEpoch> = []
 
-  init() throws {
+  /// Joins the ring, and runs for `age` milliseconds.
+  init(age: Int = 5_200) throws {
     Environment.enableMutation()
     try stage.engine.joinRing(Self.scope, RingTerms(majorityOf: 3), announcing: [], now: stage.now)
-    try run(for: 5_200)
+    try run(for: age)
   }
 
   var leaseEnd: Instant? { stage.engine.leaseTerm(in: Self.scope.id)?.upperBound }
@@ -29,6 +30,20 @@ private struct Ring {
 
   mutating func vote(_ sequence: SequenceNumber, by member: Int = 0) {
     reply(.lease(LeaseReply(ring: Self.scope.id, askers: listed)), sequence, by: member)
+  }
+
+  /// Asks the node for its vote, and returns whether it gives one.
+  mutating func getsVote() throws -> Bool {
+    let request = LeaseRequest(
+      ring: Self.scope.id,
+      size: 3,
+      interval: Stage.interval,
+      isPreVote: false
+    )
+    guard case .lease(let reply) = try stage.ask(0, .lease(request)) else {
+      throw MalformedDatagram.malformed
+    }
+    return reply.askers != nil
   }
 
   /// Runs until a round has begun that no member answers.
@@ -79,6 +94,20 @@ private struct Ring {
 
 /// Tests the rules of leases that matter only in rare orders of events.
 struct LeaseTests {
+  @Test func `a new member abstains until its predecessor's votes have expired`() throws {
+    var ring = try Ring(age: 2_990)
+    #expect(try !ring.getsVote())
+    try ring.run(for: 10)
+    #expect(try ring.getsVote())
+  }
+
+  @Test func `a leaving member abstains`() throws {
+    var ring = try Ring()
+    #expect(try ring.getsVote())
+    _ = try ring.stage.engine.beginLeaving(now: ring.stage.now)
+    #expect(try !ring.getsVote())
+  }
+
   @Test func `a lease counts from the start of its round`() throws {
     var ring = try Ring()
     try ring.openRound()

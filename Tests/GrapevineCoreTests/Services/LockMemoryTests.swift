@@ -46,6 +46,18 @@ struct LockMemoryTests {
     #expect(batch.items.map(\.promise?.epoch) == [5, 6])
   }
 
+  @Test func `a holder is outbid if another member has held the lock since`() throws {
+    Environment.enableMutation()
+    var stage = Self.makeStage()
+    #expect(try stage.ask(0, first, 5, isHeld: true) == LockReply(first, 5, .free))
+    #expect(try stage.ask(1, first, 6, isHeld: true) == LockReply(first, 6, .free))
+    // Only a batch tells a grant from a mere promise.
+    let request = LockRequest(id: first, epoch: 5, isHeld: true)
+    guard case .locks(let batch) = try stage.ask(0, .locks(.init(pauseLimit: 1, items: [request])))
+    else { throw MalformedDatagram.malformed }
+    #expect(batch.items.first == LockReply(first, 6, .outbid))
+  }
+
   @Test func `a holder's repeated request gets the same reply`() throws {
     var configuration = Stage.wide
     configuration.lockGrace = .milliseconds(1)
@@ -78,15 +90,5 @@ extension Stage {
       throw MalformedDatagram.malformed
     }
     return reply
-  }
-
-  fileprivate mutating func ask(_ index: Int, _ request: Inquiry.Request) throws -> Inquiry.Reply {
-    forget()
-    var body: [UInt8] = []
-    Inquiry.write(request, 7, to: &body)
-    send(index, .request, body)
-    let packet = try #require(packets(.reply, to: index).last)
-    var reader = WireReader(PacketHeader.size..<packet.bytes.count)
-    return try Inquiry.readReply(packet.bytes.span, &reader).reply
   }
 }
