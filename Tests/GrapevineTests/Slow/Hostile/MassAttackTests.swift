@@ -69,35 +69,18 @@ extension HostileTests {
       }
     }
 
-    @Test func `1600 invented members expire over time`() async throws {
+    /// `InventedMemberTests` shows in virtual time that they expire.
+    @Test func `1600 invented members fit the memory limit`() async throws {
       // Among so many members, the three real ones take about a hundred intervals to find each
       // other.
       let arena = try await Arena(updateLimit: .seconds(240))
       let socket = RawDatagrams()
       let key = MemberKey(arena.victimID)
       let inventions = Self.inventions(1_600, at: socket.endpoint.with(port: 9))
-      let start = MonotonicClock.now()
       try await arena.withstand("1600 invented members", allowsDowns: true) {
         socket.send(inventions, to: arena.target, of: key)
       }
-      // On a slow machine, many have already expired.
       #expect(try await arena.counter("met") > 1_000)
-      var slowest = TimeAmount.zero
-      // Detection is slow here; the next test uses fewer members to show that all of them expire.
-      let rest = Arena.hasFullSize ? 3 : Arena.isSanitized ? 1_550 : 1_400
-      while try await arena.counter("known") > rest {
-        slowest = max(slowest, try await arena.exchange())
-        try #require(MonotonicClock.now().since(start) < .seconds(600))
-        try await Task.sleep(for: .milliseconds(20))
-      }
-      report(
-        """
-        hostile: of 1600 invented members all but \(rest - 3) are forgotten after \
-        \(MonotonicClock.now().since(start).wholeMilliseconds) ms, news meanwhile in at most \
-        \(slowest.wholeMilliseconds) ms, memory then \(arena.watch.memory >> 20) MiB, \
-        at most \(arena.watch.memoryPeak >> 20) MiB
-        """
-      )
       try await arena.expectVictimToLive()
       try await arena.exchange()
     }
