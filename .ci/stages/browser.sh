@@ -9,5 +9,5 @@ build_ring_process() { built -c release --product RingProcess "${static[@]}"; }
 once build_release
 once build_ring_process
 in_real_time
-in_own_network timeout 900 python3 -B Tests/Operators/page.py .build-static/release \
+in_own_network timeout 900 python3 -B Tests/Scenes/page.py .build-static/release \
   "$results/pictures"

@@ -41,10 +41,10 @@ build_and_compare() {
 
 its_nodes_work_with_ours() {
   # A rolling update to the example, and one with a lock store of the program's own.
-  timeout 600 Tests/Consumer/workers.sh "$old/Worker" "$consumers/ShardWorker"
+  timeout 600 Tests/Scenes/workers.sh "$old/Worker" "$consumers/ShardWorker"
   LOCKS=$(mktemp -dp "$results") \
-    timeout 600 Tests/Consumer/workers.sh "$old/Worker" "$consumers/Worker"
-  timeout 300 Tests/Consumer/mixed-cluster.sh "$old/Members" "$consumers/Members"
+    timeout 600 Tests/Scenes/workers.sh "$old/Worker" "$consumers/Worker"
+  timeout 300 Tests/Scenes/mixed-cluster.sh "$old/Members" "$consumers/Members"
   for zones in '' zones; do
     in_own_network timeout 120 bash -c '"$0" old "$2" seed & sleep 1; "$1" new "$2" $3 && wait $!' \
       "$old/Writers" .build-static/release/Writers "$(mktemp -dp "$results")" "$zones"
@@ -53,7 +53,7 @@ its_nodes_work_with_ours() {
     # It has no messages, but must forward them.
     timeout 300 "$old/Bystanders" | timeout 300 "$consumers/Messengers"
   else
-    timeout 600 Tests/Consumer/fencing.sh "$consumers/Fenced" "$old/Fenced"
+    timeout 600 Tests/Scenes/fencing.sh "$consumers/Fenced" "$old/Fenced"
     timeout 300 "$old/Correspondent" first | timeout 300 "$consumers/Correspondent" second
   fi
 }

@@ -6,4 +6,4 @@ needs iperf3 iperf3
 once build_release
 once build_optimized Flooder
 in_real_time
-timeout 600 Tests/Consumer/congestion.sh .build-static/release/Flooder
+timeout 600 Tests/Scenes/congestion.sh .build-static/release/Flooder

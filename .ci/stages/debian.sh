@@ -28,4 +28,4 @@ needs lintian lintian
 once build_packages
 in_real_time
 lintian --allow-root --fail-on error "$results"/1/*.deb
-bounded python3 -B Tests/Operators/package.py "$system" "$results"
+bounded python3 -B Tests/Scenes/package.py "$system" "$results"

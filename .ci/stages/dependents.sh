@@ -27,4 +27,4 @@ brings GRPC "${grpc[@]}"
 needs_namespaces
 make_dependent url
 built "${dependent[@]}" --scratch-path .build-dependent/url --product eval
-timeout 120 Tests/Consumer/first-program.sh .build-dependent/url/debug/eval
+timeout 120 Tests/Scenes/first-program.sh .build-dependent/url/debug/eval

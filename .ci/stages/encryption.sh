@@ -12,4 +12,4 @@ once build_encryption
 in_real_time
 tested_slowly .build-encryption/debug/GrapevinePackageTests.xctest \
   --filter 'EncryptionTests|SealTests|SealedStreamTests|[.]MessageTests|StatusPageTests'
-KEYED=1 timeout 600 Tests/Operators/commands.sh .build-encryption/debug/grapevine
+KEYED=1 timeout 600 Tests/Scenes/commands.sh .build-encryption/debug/grapevine

@@ -22,9 +22,9 @@ shows WorkSharding '^worker-. ends its work$'
 shows CacheInvalidation '^web-3 still caches ..user/2..$'
 shows FileSearch '^store-2 has a.txt: hello$' '^no answer: store-3#'
 shows RollingCommand '^worker-2 runs v2$' '^stopped: worker-3#.*DiskFull' '^worker-1 goes back'
-timeout 120 Tests/Consumer/first-program.sh .build/debug/FirstProgram
-timeout 300 Tests/Consumer/member-watcher.sh .build/debug/MemberWatcher
-timeout 300 Tests/Consumer/services.sh .build/debug
+timeout 120 Tests/Scenes/first-program.sh .build/debug/FirstProgram
+timeout 300 Tests/Scenes/member-watcher.sh .build/debug/MemberWatcher
+timeout 300 Tests/Scenes/services.sh .build/debug
 in_own_network timeout 120 docs/examples/three-terminals.sh "$PWD/.build/debug/grapevine"
 
 # Code that needs a trait must get an error that names the trait, and an async watcher a warning.

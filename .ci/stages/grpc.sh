@@ -25,9 +25,8 @@ once build_integrations
 once build_hummingbird_node
 in_real_time
 
-scripts=Tests/Integrations/GRPC
 tested_slowly "$integration_tests" --filter '^(GRPC|HummingbirdExample)Tests\.'
-timeout 600 $scripts/cluster.sh "$integrations/GRPCMember"
-PROXY=1 timeout 600 $scripts/cluster.sh "$integrations/GRPCMember"
-bounded python3 -B $scripts/scenes.py "$integrations/GRPCNode"
-timeout 300 $scripts/hummingbird.sh "$integrations/HummingbirdNode"
+timeout 600 Tests/Scenes/grpc-cluster.sh "$integrations/GRPCMember"
+PROXY=1 timeout 600 Tests/Scenes/grpc-cluster.sh "$integrations/GRPCMember"
+bounded python3 -B Tests/Scenes/grpc-faults.py "$integrations/GRPCNode"
+timeout 300 Tests/Scenes/hummingbird.sh "$integrations/HummingbirdNode"

@@ -12,9 +12,9 @@ needs etcdctl etcd-client
 once build_release
 in_real_time
 
-scripts=Tests/Operators/Leaders duration=${DURATION:-120}
-bounded python3 -B $scripts/lease.py "$grapevine_program"
+duration=${DURATION:-120}
+bounded python3 -B Tests/Scenes/lead-lease.py "$grapevine_program"
 draw_fresh_seed
 patience=$((duration + 600)) \
-  bounded python3 -B $scripts/faults.py "$grapevine_program" "$duration" "$fresh"
-bounded python3 -B $scripts/failover.py "$grapevine_program"
+  bounded python3 -B Tests/Scenes/lead-faults.py "$grapevine_program" "$duration" "$fresh"
+bounded python3 -B Tests/Scenes/lead-failover.py "$grapevine_program"

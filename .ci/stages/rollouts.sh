@@ -14,5 +14,5 @@ once build_cart_service
 in_real_time
 
 tested_slowly .build-carts/debug/CartServicePackageTests.xctest
-bounded python3 -B Tests/Integrations/Services/rollouts.py .build-carts/debug/CartService \
+bounded python3 -B Tests/Scenes/rollouts.py .build-carts/debug/CartService \
   "${UPDATES:-10}"

@@ -24,6 +24,6 @@ updates=${UPDATES:-4} duration=${DURATION:-30}
 draw_fresh_seed
 for transport in ${TRANSPORTS:-udp tcp encrypted grpc}; do
   patience=$((30 * updates + 2 * duration + 900)) bounded python3 -B \
-    Tests/Integrations/Services/scenes.py .build-traits/release/shop \
+    Tests/Scenes/shop.py .build-traits/release/shop \
     "$transport" "$updates" "$duration" "$fresh"
 done

@@ -12,8 +12,8 @@ needs strace strace
 needs zsh zsh
 once build_release
 in_real_time
-timeout 600 Tests/Operators/commands.sh "$grapevine_program"
-timeout 600 Tests/Operators/lead.sh "$grapevine_program"
-bounded python3 -B Tests/Operators/daemon.py "$grapevine_program"
-bounded python3 -B Tests/Operators/trouble.py "$grapevine_program"
-bounded python3 -B Tests/Operators/recipe.py "$grapevine_program"
+timeout 600 Tests/Scenes/commands.sh "$grapevine_program"
+timeout 600 Tests/Scenes/lead.sh "$grapevine_program"
+bounded python3 -B Tests/Scenes/daemon.py "$grapevine_program"
+bounded python3 -B Tests/Scenes/trouble.py "$grapevine_program"
+bounded python3 -B Tests/Scenes/recipe.py "$grapevine_program"

@@ -5,5 +5,5 @@ source .ci/lib/builds.sh
 needs_namespaces
 once build_consumers
 in_real_time
-timeout 600 Tests/Consumer/workers.sh "$consumers/ShardWorker"
-timeout 600 Tests/Consumer/fencing.sh "$consumers/Fenced"
+timeout 600 Tests/Scenes/workers.sh "$consumers/ShardWorker"
+timeout 600 Tests/Scenes/fencing.sh "$consumers/Fenced"

@@ -8,4 +8,4 @@ once build_release
 once build_optimized Zoned
 in_real_time
 
-bounded python3 -B Tests/Operators/Leaders/zones.py .build-static/release/Zoned "$grapevine_program"
+bounded python3 -B Tests/Scenes/zones.py .build-static/release/Zoned "$grapevine_program"

@@ -7,7 +7,7 @@ import Testing
 @testable import GrapevineCommand
 @testable import GrapevineCommandLine
 
-/// Tests the parts of a node as a service; `Tests/Operators/daemon.py` runs the whole command.
+/// Tests the parts of a node as a service; `Tests/Scenes/daemon.py` runs the whole command.
 @Suite(.inTurn, .timeLimit(.minutes(3))) struct DaemonTests {
   private func variables(_ texts: [String]) -> OptionVariables {
     OptionVariables(variables: texts.map { Argument("GRAPEVINE_\($0)") })

@@ -7,7 +7,7 @@ import Testing
 @testable import GrapevineCommand
 @testable import GrapevineCommandLine
 
-/// Tests the parts of `grapevine lead`; the scripts in `Tests/Operators` run the whole command.
+/// Tests the parts of `grapevine lead`; the scripts in `Tests/Scenes` run the whole command.
 @Suite(.inTurn, .timeLimit(.minutes(3))) struct LeadTests {
   private func run(_ script: String, lease: Duration, endsEarly: Bool = false) async throws
     -> ChildCommand.Outcome

@@ -6,7 +6,7 @@ import GrapevineTransport
 import TestNodes
 import Testing
 
-/// Tests `withNode`; Tests/Consumer/services.sh covers signals, with real processes.
+/// Tests `withNode`; Tests/Scenes/services.sh covers signals, with real processes.
 @Suite(.inTurn, .timeLimit(.minutes(5))) struct ScopeTests {
   enum Ending: CaseIterable { case returning, throwing, cancellation }
 

@@ -3,7 +3,7 @@
 # lose under 5 % of its packets and use over 70 % of the link. A TCP connection beside it must get a
 # quarter. Nobody may be declared down.
 #
-#   Tests/Consumer/congestion.sh FLOODER
+#   Tests/Scenes/congestion.sh FLOODER
 set -Eeuo pipefail
 export LC_ALL=C
 

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # Runs the example MemberWatcher as two processes. The first must print what the guide shows.
 #
-#   Tests/Consumer/member-watcher.sh PROGRAM
+#   Tests/Scenes/member-watcher.sh PROGRAM
 set -Eeuo pipefail
-# shellcheck source=Tests/Consumer/processes.sh
-source "${BASH_SOURCE[0]%/*}/processes.sh"
+# shellcheck source=Tests/Scenes/support/processes.sh
+source "${BASH_SOURCE[0]%/*}/support/processes.sh"
 program=$1
 guide=${BASH_SOURCE[0]%/*}/../../docs/guides/members-and-keys.md
 

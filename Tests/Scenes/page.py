@@ -12,7 +12,7 @@ import sys
 import tempfile
 import time
 
-from chromium import Chromium
+from support.chromium import Chromium
 
 programs, pictures = (pathlib.Path(word).resolve() for word in sys.argv[1:])
 processes = []

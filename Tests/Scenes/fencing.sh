@@ -3,7 +3,7 @@
 # and cuts. Within three seconds after each heal, the store must accept writes for every shard. With
 # OLD, the workers start as that program, and are replaced one by one between the cuts.
 #
-#   Tests/Consumer/fencing.sh NEW [OLD]
+#   Tests/Scenes/fencing.sh NEW [OLD]
 set -Eeuo pipefail
 export LC_ALL=C
 

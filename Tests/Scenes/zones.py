@@ -7,7 +7,7 @@ import subprocess
 import sys
 import time
 
-from lab import Lab, address, wait_for
+from support.lab import Lab, address, wait_for
 
 lab = Lab(6)
 server, grapevine = sys.argv[1:]

@@ -2,10 +2,10 @@
 # Runs the examples ServiceRegistry, LeaderElection and Presence of FOLDER as processes, and stops
 # and kills some of them.
 #
-#   Tests/Consumer/services.sh FOLDER
+#   Tests/Scenes/services.sh FOLDER
 set -Eeuo pipefail
-# shellcheck source=Tests/Consumer/processes.sh
-source "${BASH_SOURCE[0]%/*}/processes.sh"
+# shellcheck source=Tests/Scenes/support/processes.sh
+source "${BASH_SOURCE[0]%/*}/support/processes.sh"
 
 # Kills all processes, which frees their ports.
 end_all() {

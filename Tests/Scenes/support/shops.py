@@ -3,15 +3,13 @@
 import collections
 import dataclasses
 import itertools
-import pathlib
 import random
 import subprocess
-import sys
 import threading
 import time
 
-sys.path.append(str(pathlib.Path(__file__).parents[2] / "Operators" / "Leaders"))
-from lab import Term, address, kill, wait_for
+from support.election import Term
+from support.lab import address, kill, wait_for
 
 RATE, CARTS = 500, 400
 

@@ -16,8 +16,7 @@ import subprocess
 import sys
 import time
 
-sys.path.append(str(pathlib.Path(__file__).parent / "Leaders"))
-from lab import Lab, address, wait_for
+from support.lab import Lab, address, wait_for
 
 lab = Lab(3)
 manual = (pathlib.Path(__file__).parents[2] / "docs" / "operations" / "install.md").read_text()

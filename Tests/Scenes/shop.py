@@ -1,6 +1,6 @@
 """Checks what the users of a sharded service see through rolling updates, kills, pauses and cuts.
 
-    scenes.py SHOP TRANSPORT UPDATES SECONDS SEED [withNode|NodeService|kills|default|majority]...
+    shop.py SHOP TRANSPORT UPDATES SECONDS SEED [withNode|NodeService|kills|default|majority]...
 
 The transport is udp, tcp, encrypted or grpc.
 
@@ -17,8 +17,8 @@ import signal
 import sys
 import time
 
-from cluster import Cluster
-from lab import Lab, wait_for
+from support.shops import Cluster
+from support.lab import Lab, wait_for
 
 lab = Lab(5)
 program = os.path.abspath(sys.argv[1])

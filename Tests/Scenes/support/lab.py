@@ -1,7 +1,6 @@
-"""Hosts in network namespaces, with `grapevine lead` processes whose jobs keep a ledger."""
+"""Hosts in network namespaces, on which scenes start processes and cut links."""
 
 import atexit
-import dataclasses
 import os
 import pathlib
 import shutil
@@ -10,18 +9,6 @@ import subprocess
 import sys
 import tempfile
 import time
-
-# The job prints its epoch, its identity and the time, every 10 ms. After SIGTERM it prints $1 more
-# lines; a negative number never runs out. It starts no processes: `read` waits on a silent pipe.
-JOB = """
-left=-1 phase=running
-trap 'left=$1 phase=stopping' TERM
-while echo "${GRAPEVINE_EPOCH:-$ETCD_LOCK_REV} $HOST $$ $EPOCHREALTIME $phase" && ((left--)); do
-  read -rt 0.01
-done
-exit 7
-"""
-IGNORES_SIGTERM = -1
 
 
 def wait_for(what, condition, seconds=30):
@@ -46,7 +33,7 @@ class Lab:
             os.environ["LAB_PROCESS"] = str(os.getpid())
             users = ["--user", "--map-root-user"] if os.geteuid() else []
             os.execvp("unshare", ["unshare", *users, "--net", sys.executable, "-Bu", *sys.argv])
-        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="leaders-"))
+        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="lab-"))
         self.hosts = list(range(1, count + 1))
         self.processes, self.entries = [], {}
         self.silence, _ = os.pipe()
@@ -96,7 +83,7 @@ class Lab:
         for process in self.processes:
             kill(process)
         if hasattr(sys, "last_value"):
-            print(f"The ledgers and logs are in {self.folder}", file=sys.stderr)
+            print(f"The logs are in {self.folder}", file=sys.stderr)
         else:
             shutil.rmtree(self.folder)
 
@@ -110,66 +97,3 @@ def kill(process):
     if process.poll() is None:
         os.killpg(process.pid, signal.SIGKILL)
         process.wait()
-
-
-@dataclasses.dataclass
-class Term:
-    """One run of the job; `stop` is the time when it noticed SIGTERM."""
-
-    epoch: int
-    host: int
-    start: float
-    end: float
-    stop: float = None
-
-
-class Election:
-    """A cluster with one candidate on each host."""
-
-    def __init__(self, lab, name, program, port, *options):
-        self.lab, self.name, self.program = lab, name, program
-        self.port, self.options = port, options
-        self.candidates, self.runs, self.unread = {}, {}, ""
-        self.path = lab.folder / f"{name}.ledger"
-        self.ledger = self.path.open("w+")
-
-    def command(self, host, options):
-        seeds = [f"--join={address(other)}:{self.port}" for other in self.lab.hosts]
-        return [self.program, "lead", f"--bind={address(host)}:{self.port}", *seeds,
-                *self.options, *options, self.name]
-
-    def stand(self, host, *options, name=None, stop_lines=0):
-        words = self.command(host, [f"--name={name or f'host-{host}'}", *options])
-        words += ["--", "bash", "-c", JOB, "job", str(stop_lines)]
-        with self.path.open("a") as ledger, self.log(host).open("a") as log:
-            self.candidates[host] = self.lab.start(host, words, stdout=ledger, stderr=log)
-
-    def log(self, host):
-        return self.lab.folder / f"{self.name}-{host}.log"
-
-    def terms(self):
-        *lines, self.unread = (self.unread + self.ledger.read()).split("\n")
-        for epoch, host, process, now, phase in map(str.split, lines):
-            now = float(now)
-            term = self.runs.setdefault((epoch, process), Term(int(epoch), int(host), now, now))
-            term.end = now
-            if phase == "stopping":
-                term.stop = term.stop or now
-        return sorted(self.runs.values(), key=lambda term: term.start)
-
-    def leader(self, after=0):
-        """Waits for a running job that has started after the given time."""
-        now = time.time()
-        return wait_for(f"a leader of {self.name}", lambda: [
-            term for term in self.terms() if term.start > after and term.end > now and not term.stop
-        ])[-1]
-
-    def violations(self):
-        terms = self.terms()
-        pairs = [(old, new) for index, new in enumerate(terms) for old in terms[:index]]
-        return ([f"overlap: {old} and {new}" for old, new in pairs if new.start <= old.end],
-                [f"epoch: {old} and {new}" for old, new in pairs if new.epoch <= old.epoch])
-
-    def close(self):
-        for process in self.candidates.values():
-            kill(process)

@@ -9,7 +9,7 @@ import os
 import pathlib
 import time
 
-from scenes import kill, lab, node, run, run_scenes, scene, start, text, wait_for
+from support.command import kill, lab, node, run, run_scenes, scene, start, text, wait_for
 
 
 def get(path):

@@ -1,6 +1,6 @@
 """Checks the manual's gRPC program under the accidents and settings of real deployments.
 
-    scenes.py GRPCNODE [SCENE]...
+    grpc-faults.py GRPCNODE [SCENE]...
 """
 
 import itertools
@@ -11,11 +11,11 @@ import signal
 import sys
 import time
 
-from nodes import Cluster
-from lab import Lab, address, kill, wait_for
+from support.grpc_nodes import Cluster
+from support.lab import Lab, address, kill, wait_for
 
 lab = Lab(32)
-MANUAL = pathlib.Path(__file__).parents[3] / "docs" / "guides" / "transports.md"
+MANUAL = pathlib.Path(__file__).parents[2] / "docs" / "guides" / "transports.md"
 scenes = {}
 
 

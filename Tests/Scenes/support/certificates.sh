@@ -1,4 +1,4 @@
-# Makes certificates in $folder, for scripts that use Tests/Consumer/processes.sh.
+# Makes certificates in $folder, for scripts that use Tests/Scenes/support/processes.sh.
 # shellcheck disable=SC2154
 
 new_key=(-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes)

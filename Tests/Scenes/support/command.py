@@ -8,8 +8,7 @@ import socket
 import subprocess
 import sys
 
-sys.path.append(str(pathlib.Path(__file__).parent / "Leaders"))
-from lab import Lab, kill, wait_for
+from support.lab import Lab, kill, wait_for
 
 lab = Lab(0)
 lab.folder.chmod(0o755)

@@ -3,7 +3,7 @@
 # by one. No shard may have two workers at a time, epochs must rise, and after each step all twelve
 # shards must have a worker. Without NEW, workers are also killed and paused.
 #
-#   Tests/Consumer/workers.sh OLD [NEW]
+#   Tests/Scenes/workers.sh OLD [NEW]
 set -Eeuo pipefail
 export LC_ALL=C
 

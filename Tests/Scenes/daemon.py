@@ -12,8 +12,8 @@ import socket
 import subprocess
 import time
 
-from scenes import (NOBODY, children, connect, full_pipe, kill, node, program, run, run_scenes,
-                    scene, start, text, wait_for)
+from support.command import (NOBODY, children, connect, full_pipe, kill, node, program, run,
+                             run_scenes, scene, start, text, wait_for)
 
 
 @scene

@@ -11,10 +11,9 @@ import sys
 import threading
 import time
 
-root = pathlib.Path(__file__).resolve().parents[3]
-sys.path.append(str(root / "Tests" / "Operators" / "Leaders"))
-from lab import Lab, wait_for
+from support.lab import Lab, wait_for
 
+root = pathlib.Path(__file__).resolve().parents[2]
 lab = Lab(0)
 program, updates = sys.argv[1], int(sys.argv[2])
 servers, counts, failures, is_done = {}, collections.Counter(), [], threading.Event()

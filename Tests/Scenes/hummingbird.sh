@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # Runs three processes of the example in docs/hummingbird-node, and stops and kills some of them.
 #
-#   Tests/Integrations/GRPC/hummingbird.sh PROGRAM
+#   Tests/Scenes/hummingbird.sh PROGRAM
 set -Eeuo pipefail
-# shellcheck source=Tests/Consumer/processes.sh
-source "${BASH_SOURCE[0]%/*}/../../Consumer/processes.sh"
-# shellcheck source=Tests/Integrations/GRPC/certificates.sh
-source "${BASH_SOURCE[0]%/*}/certificates.sh"
+# shellcheck source=Tests/Scenes/support/processes.sh
+source "${BASH_SOURCE[0]%/*}/support/processes.sh"
+# shellcheck source=Tests/Scenes/support/certificates.sh
+source "${BASH_SOURCE[0]%/*}/support/certificates.sh"
 
 anonymous=(curl --silent --fail --noproxy '*' --cacert "$folder/ca.pem")
 get() { "${anonymous[@]}" --cert "$folder/node.pem" --key "$folder/node.key" "https://127.0.0.1:$1"; }

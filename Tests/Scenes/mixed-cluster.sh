@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Runs a cluster in a network of its own, half of it the program OLD and half NEW, both built from
-# Releases/members.swift. Nodes of each kind are killed or stopped in turn. All others must report each
-# crash within 8 s, and no live member; the times are printed.
+# Tests/Consumer/Releases/members.swift. Nodes of each kind are killed or stopped in turn. All others
+# must report each crash within 8 s, and no live member; the times are printed.
 #
-#   [NODES=32] [CRASHES=4] Tests/Consumer/mixed-cluster.sh OLD NEW
+#   [NODES=32] [CRASHES=4] Tests/Scenes/mixed-cluster.sh OLD NEW
 set -Eeuo pipefail
 export LC_ALL=C
 

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # Runs `grapevine lead` on three hosts, and ends or pauses the leader in every way.
 #
-#   Tests/Operators/lead.sh GRAPEVINE
+#   Tests/Scenes/lead.sh GRAPEVINE
 set -Eeuo pipefail
-# shellcheck source=Tests/Consumer/processes.sh
-source "${BASH_SOURCE[0]%/*}/../Consumer/processes.sh"
+# shellcheck source=Tests/Scenes/support/processes.sh
+source "${BASH_SOURCE[0]%/*}/support/processes.sh"
 grapevine=$1 ledger=$folder/ledger
 trap 'echo "failed in line $LINENO" >&2; tail -n 8 "$folder"/{host-?,ledger} >&2' ERR
 declare -A holder process

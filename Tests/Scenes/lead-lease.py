@@ -1,6 +1,6 @@
 """Checks how `grapevine lead` stops its job under a lease, and what it tells the operator.
 
-    lease.py GRAPEVINE
+    lead-lease.py GRAPEVINE
 """
 
 import os
@@ -9,7 +9,8 @@ import signal
 import sys
 import time
 
-from lab import IGNORES_SIGTERM, Election, Lab, kill, wait_for
+from support.election import IGNORES_SIGTERM, Election
+from support.lab import Lab, kill, wait_for
 
 lab = Lab(3)
 

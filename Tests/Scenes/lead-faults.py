@@ -1,6 +1,6 @@
 """Checks that five `grapevine lead --majority-of 5` never run two jobs, through random faults.
 
-    faults.py GRAPEVINE [SECONDS [SEED]]
+    lead-faults.py GRAPEVINE [SECONDS [SEED]]
 
 A second cluster without the option suffers the same faults, and must fail the same check. The seed
 decides the faults. Most of them aim at the current leader, which the seed doesn't decide.
@@ -12,7 +12,8 @@ import signal
 import sys
 import time
 
-from lab import IGNORES_SIGTERM, Election, Lab, both_ways, kill, wait_for
+from support.election import IGNORES_SIGTERM, Election
+from support.lab import Lab, both_ways, kill, wait_for
 
 lab = Lab(5)
 seconds = int(sys.argv[2]) if sys.argv[2:] else 120

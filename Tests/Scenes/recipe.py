@@ -16,8 +16,7 @@ import sys
 import threading
 import time
 
-sys.path.append(str(pathlib.Path(__file__).parent / "Leaders"))
-from lab import Lab, address, kill, wait_for
+from support.lab import Lab, address, kill, wait_for
 
 lab = Lab(6)
 PROXY, *BACK_ENDS = lab.hosts

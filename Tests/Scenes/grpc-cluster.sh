@@ -3,12 +3,12 @@
 # with bad certificates. With PROXY=1 each is behind nginx, which has a short idle timeout and is
 # reloaded.
 #
-#   [PROXY=1] Tests/Integrations/GRPC/cluster.sh PROGRAM
+#   [PROXY=1] Tests/Scenes/grpc-cluster.sh PROGRAM
 set -Eeuo pipefail
-# shellcheck source=Tests/Consumer/processes.sh
-source "${BASH_SOURCE[0]%/*}/../../Consumer/processes.sh"
-# shellcheck source=Tests/Integrations/GRPC/certificates.sh
-source "${BASH_SOURCE[0]%/*}/certificates.sh"
+# shellcheck source=Tests/Scenes/support/processes.sh
+source "${BASH_SOURCE[0]%/*}/support/processes.sh"
+# shellcheck source=Tests/Scenes/support/certificates.sh
+source "${BASH_SOURCE[0]%/*}/support/certificates.sh"
 
 program=$1
 ports=(7000 7001 7002 7003 7004)

@@ -1,6 +1,6 @@
 """Measures the time from a leader's death to the next job, beside `etcdctl lock --ttl=1`.
 
-    failover.py GRAPEVINE [ROUNDS]
+    lead-failover.py GRAPEVINE [ROUNDS]
 
 Each system has three candidates. The single etcd server has default settings and never fails. The
 script fails if a median of Grapevine misses its goal.
@@ -12,7 +12,8 @@ import subprocess
 import sys
 import time
 
-from lab import Election, Lab, kill
+from support.election import Election
+from support.lab import Lab, kill
 
 lab = Lab(3)
 rounds = int(sys.argv[2]) if sys.argv[2:] else 5

@@ -2,12 +2,10 @@
 
 import pathlib
 import subprocess
-import sys
 import threading
 import time
 
-sys.path.append(str(pathlib.Path(__file__).parents[2] / "Operators" / "Leaders"))
-from lab import address, kill, wait_for
+from support.lab import address, kill, wait_for
 
 NEW_KEY = "-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
 AUTHORITY = """

@@ -2,10 +2,10 @@
 # Runs PROGRAM, the first one of the README, as two processes in a network of their own: each must
 # print the other's greeting, and the first that the second crashed.
 #
-#   Tests/Consumer/first-program.sh PROGRAM
+#   Tests/Scenes/first-program.sh PROGRAM
 set -Eeuo pipefail
-# shellcheck source=Tests/Consumer/processes.sh
-source "${BASH_SOURCE[0]%/*}/processes.sh"
+# shellcheck source=Tests/Scenes/support/processes.sh
+source "${BASH_SOURCE[0]%/*}/support/processes.sh"
 
 start "$1" 7000
 start "$1" 7001

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # Uses a cluster with the commands that join it. With KEYED=1 the cluster is encrypted.
 #
-#   Tests/Operators/commands.sh GRAPEVINE
+#   Tests/Scenes/commands.sh GRAPEVINE
 set -Eeuo pipefail
-# shellcheck source=Tests/Consumer/processes.sh
-source "${BASH_SOURCE[0]%/*}/../Consumer/processes.sh"
+# shellcheck source=Tests/Scenes/support/processes.sh
+source "${BASH_SOURCE[0]%/*}/support/processes.sh"
 program=$1 key=()
 trap 'echo "failed in line $LINENO" >&2; tail "$folder"/{out,700?} >&2' ERR
 
