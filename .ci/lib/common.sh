@@ -63,6 +63,13 @@ needs_namespaces() {
   needs unshare util-linux
 }
 
+# What the scenes in Python need for their hosts.
+needs_lab() {
+  needs_namespaces
+  needs python3 python3
+  needs nft nftables
+}
+
 # Runs a command with a loopback of its own, so that fixed ports are free.
 in_own_network() {
   local users=()

@@ -53,7 +53,7 @@ its_nodes_work_with_ours() {
     # It has no messages, but must forward them.
     timeout 300 "$old/Bystanders" | timeout 300 "$consumers/Messengers"
   else
-    timeout 600 Tests/Scenes/fencing.sh "$consumers/Fenced" "$old/Fenced"
+    timeout 600 python3 -B Tests/Scenes/fencing.py "$consumers/Fenced" "$old/Fenced"
     timeout 300 "$old/Correspondent" first | timeout 300 "$consumers/Correspondent" second
   fi
 }
@@ -69,7 +69,7 @@ for_each_release() {
   done
 }
 
-needs_namespaces
+needs_lab
 mapfile -t releases < <(list_releases)
 ((${#releases[@]} >= 2)) || fail "the table of releases in CHANGELOG.md is not understood"
 once build_slow

@@ -17,10 +17,8 @@ build_packages() {
   mv "$system.new" "$system"
 }
 
-needs_namespaces
-needs python3 python3
+needs_lab
 needs pgrep procps
-needs nft nftables
 needs dpkg-shlibdeps dpkg-dev
 needs debootstrap debootstrap
 needs systemd-nspawn systemd-container

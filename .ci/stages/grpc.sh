@@ -14,12 +14,10 @@ build_hummingbird_node() {
   built --package-path "$folder" --scratch-path .build-traits "${lean[@]}" --product HummingbirdNode
 }
 
-needs_namespaces
+needs_lab
 needs nginx nginx-light
 needs openssl openssl
 needs curl curl
-needs python3 python3
-needs nft nftables
 needs /etc/ssl/certs/ca-certificates.crt ca-certificates
 once build_integrations
 once build_hummingbird_node

@@ -4,9 +4,7 @@
 #   DURATION=1200 .ci/run leaders    injects random faults for so many seconds
 source .ci/lib/builds.sh
 
-needs_namespaces
-needs python3 python3
-needs nft nftables
+needs_lab
 needs etcd etcd-server
 needs etcdctl etcd-client
 once build_release

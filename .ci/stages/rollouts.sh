@@ -7,9 +7,8 @@ build_cart_service() {
   build_tests .build-carts --package-path docs/cart-service -debug-info-format none
 }
 
-needs_namespaces
+needs_lab
 needs haproxy haproxy
-needs python3 python3
 once build_cart_service
 in_real_time
 

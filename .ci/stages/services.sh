@@ -12,9 +12,7 @@ build_shop() {
     --package-path Tests/Integrations --scratch-path .build-traits "${lean[@]}"
 }
 
-needs_namespaces
-needs python3 python3
-needs nft nftables
+needs_lab
 needs openssl openssl
 once build_integrations
 once build_shop

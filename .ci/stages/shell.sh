@@ -2,9 +2,8 @@
 # and processes that `grapevine lead` leaves behind. It needs root, to act as other users.
 source .ci/lib/builds.sh
 
-needs_namespaces
+needs_lab
 needs /usr/bin/python3 python3
-needs nft nftables
 needs nginx nginx-light
 needs curl curl
 needs haproxy haproxy
@@ -13,7 +12,7 @@ needs zsh zsh
 once build_release
 in_real_time
 timeout 600 Tests/Scenes/commands.sh "$grapevine_program"
-timeout 600 Tests/Scenes/lead.sh "$grapevine_program"
+timeout 600 python3 -B Tests/Scenes/lead.py "$grapevine_program"
 bounded python3 -B Tests/Scenes/daemon.py "$grapevine_program"
 bounded python3 -B Tests/Scenes/trouble.py "$grapevine_program"
 bounded python3 -B Tests/Scenes/recipe.py "$grapevine_program"

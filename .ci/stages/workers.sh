@@ -2,8 +2,8 @@
 # killed and paused; and a holder that a fenced store refuses after a cut has healed.
 source .ci/lib/builds.sh
 
-needs_namespaces
+needs_lab
 once build_consumers
 in_real_time
 timeout 600 Tests/Scenes/workers.sh "$consumers/ShardWorker"
-timeout 600 Tests/Scenes/fencing.sh "$consumers/Fenced"
+timeout 600 python3 -B Tests/Scenes/fencing.py "$consumers/Fenced"

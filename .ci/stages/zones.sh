@@ -1,9 +1,7 @@
 # Catches a sharded service that stops answering when a zone of real processes is cut off.
 source .ci/lib/builds.sh
 
-needs_namespaces
-needs python3 python3
-needs nft nftables
+needs_lab
 once build_release
 once build_optimized Zoned
 in_real_time
