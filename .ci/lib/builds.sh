@@ -83,6 +83,8 @@ optimized_library='
     target.swiftSettings = (target.swiftSettings ?? []) + [.unsafeFlags(["-O"])]
   }'
 
+# The tests that read the manual. All are quick, so only the stage `test` needs to depend on it.
+manual_tests='^TidyTests\.|^EvalTests\.(Baseline|Version)Tests|^GrapevineCoreTests\.VectorTests'
 # The tests in virtual time that an optimized build runs at their full length.
 engine_tests='^Grapevine(Core|Simulation)Tests\.'
 # Those of them whose check is a time limit.

@@ -1,4 +1,5 @@
-# Remembers how each stage ended on the sources that it saw, in .build/ci/records.
+# Remembers how each stage ended on the inputs that it saw, in .build/ci/records.
+source .ci/lib/inputs.sh
 
 # Prints the git tree of all files that aren't ignored, whether they are committed or not.
 hash_sources() (
@@ -14,32 +15,58 @@ open_records() {
   RUN=$(mktemp -d)
   export SOURCES RUN
   trap 'rm -rf "$RUN"' EXIT
-  records=.build/ci/records/$SOURCES
+  records=.build/ci/records
+  toolchain=$(swift --version 2>&1 | cksum) || true
+  revision=$(git rev-parse --short HEAD)
+  [[ $(git rev-parse 'HEAD^{tree}') == "$SOURCES" ]] || revision+=' with edits'
 }
 
-has_passed() { grep -qs '^passed' "$records/$1"; }
+# Prints what the outcome of the stage $1 depends on, in the tree $2 or at the start of this run.
+describe_inputs() {
+  list_inputs "$1" "${2:-$SOURCES}"
+  printf '%s\tthe version of Swift\n' "$toolchain"
+}
+
+# Prints the path of the record for those inputs.
+record_of() { echo "$records/$1/$(describe_inputs "$@" | git hash-object --stdin)"; }
+
+has_passed() { grep -qs '^passed' "$(record_of "$1")"; }
 
 # Records the outcome $2 of the stage $1. A pass counts for later runs only at the usual sizes.
 record() {
   echo "$2" >"$RUN/$1.outcome"
-  if [[ $(hash_sources) != "$SOURCES" ]]; then
-    echo "=== $1 isn't recorded, because the sources have changed during the run"
+  if [[ $(record_of "$1" "$(hash_sources)") != "$(record_of "$1")" ]]; then
+    echo "=== $1 isn't recorded, because its inputs have changed during the run"
   elif [[ $2 != passed* || -z ${SEEDS:-}${RUNS:-}${DURATION:-}${UPDATES:-}${TRANSPORTS:-} ]]; then
-    mkdir -p "$records"
-    echo "$2" >"$records/$1"
+    mkdir -p "$records/$1"
+    echo "$2" >"$(record_of "$1")"
+    [[ $2 != passed* ]] || { echo "$revision" && describe_inputs "$1"; } >"$records/$1/last-pass"
   else
     echo "=== $1 isn't recorded, because SEEDS, RUNS, DURATION, UPDATES or TRANSPORTS is set"
   fi
 }
 
+# Prints the outcome of the stage $1 on today's inputs. Unless that is a pass, it adds the last one.
+describe_record() {
+  local outcome last=$records/$1/last-pass changed
+  outcome=$(cat "$(record_of "$1")" 2>/dev/null) || true
+  [[ $outcome != passed* && -e $last ]] || { echo "${outcome:-not run}" && return; }
+  mapfile -t changed < <(sort <(tail -n +2 "$last") <(describe_inputs "$1") | uniq -u | cut -f 2 | sort -u)
+  outcome="${outcome:-outdated}; last passed at $(head -n 1 "$last")"
+  ((${#changed[@]} < 1)) || outcome+="; changed: ${changed[0]}"
+  ((${#changed[@]} < 2)) || outcome+=" and $((${#changed[@]} - 1)) more"
+  echo "$outcome"
+}
+
 # Prints a line for each of the stages, and fails unless all have passed.
 list_records() {
-  local stage count=0
+  local stage outcome count=0
   for stage; do
-    printf '%-13s %s\n' "$stage" "$(cat "$records/$stage" 2>/dev/null || echo 'not run')"
-    ! has_passed "$stage" || count=$((count + 1))
+    outcome=$(describe_record "$stage")
+    printf '%-13s %s\n' "$stage" "$outcome"
+    [[ $outcome != passed* ]] || count=$((count + 1))
   done
-  echo "$count of $# stages have passed on these sources (git tree ${SOURCES:0:12})"
+  echo "$count of $# stages have passed on their inputs at $revision"
   ((count == $#))
 }
 
@@ -47,8 +74,7 @@ list_records() {
 summarize() {
   local stage outcome failed=()
   for stage; do
-    outcome=$(cat "$RUN/$stage.outcome" 2>/dev/null) ||
-      outcome="$(cat "$records/$stage" 2>/dev/null || echo 'not run'), earlier"
+    outcome=$(cat "$RUN/$stage.outcome" 2>/dev/null) || outcome="$(describe_record "$stage"), earlier"
     printf '%-13s %s\n' "$stage" "$outcome"
     [[ $outcome == passed* ]] || failed+=("$stage")
   done

@@ -1,5 +1,8 @@
 # Catches invalid memory accesses and leaks, in the transport and under attack. The core and the
 # sharding have no unsafe expression, so the saved inputs of the fuzzers are enough for them.
+#
+# Reads: library integrations Tests/Fuzz Tests/GrapevineHashingTests/ Tests/GrapevineTestingTests/
+# Reads: Tests/GrapevineTransportTests/ Tests/GrapevineTests/ Tests/Support/
 source .ci/lib/builds.sh
 
 build_address() {

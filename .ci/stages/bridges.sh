@@ -1,4 +1,6 @@
 # Catches faults of the traits for logs, metrics, traces and service groups.
+#
+# Reads: library integrations Tests/Integrations/
 source .ci/lib/builds.sh
 
 once build_integrations

@@ -1,5 +1,7 @@
 # Catches faults of the status page's script, in Chromium and with real nodes. It leaves pictures of
 # the page in .build/ci/browser/pictures, also those that the documentation shows.
+#
+# Reads: library command Tests/Support/RingProcess/
 source .ci/lib/builds.sh
 
 needs_namespaces

@@ -1,5 +1,8 @@
 # Catches a change that breaks an earlier release's programs, or a cluster with its nodes. The
 # releases are those in the table of CHANGELOG.md.
+#
+# Reads: releases library Tests/Consumer/ docs/examples/ Tests/GrapevineCoreTests/ Tests/Support/
+# Reads: .ci/breakages
 source .ci/lib/pages.sh
 source .ci/lib/releases.sh
 source .ci/lib/interface.sh

@@ -1,4 +1,6 @@
 # Catches floods of messages that overrun a thin link, leave it unused, or crowd out TCP.
+#
+# Reads: library Tests/Consumer/Releases/
 source .ci/lib/builds.sh
 
 needs_lab

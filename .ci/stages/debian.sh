@@ -1,5 +1,7 @@
 # Catches faults of the .deb and the tarball, in a minimal Debian without Swift, under real systemd.
 # It needs root.
+#
+# Reads: library command .ci/package .ci/packaging/ CHANGELOG.md docs/operations/install.md
 source .ci/lib/builds.sh
 
 system=.build-package/bookworm

@@ -1,4 +1,6 @@
 # Catches faults of the trait Encryption: in its ciphers, and in nodes and commands that use them.
+#
+# Reads: library command eval/Sealing/ Tests/GrapevineTests/ Tests/Support/
 source .ci/lib/builds.sh
 
 build_encryption() {

@@ -1,6 +1,8 @@
 # Catches faults of the trait Etcd against real etcd servers, which the tests start.
 #
 #   RUNS=200 .ci/run etcd    makes so many runs with random faults
+#
+# Reads: library integrations Tests/Integrations/ Tests/Support/TestSupport/Lab/
 source .ci/lib/builds.sh
 
 needs_namespaces

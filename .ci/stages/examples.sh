@@ -1,5 +1,7 @@
 # Catches Swift in the documentation that a user's package can't compile, and programs of
 # docs/examples that don't print what they promise.
+#
+# Reads: manual library integrations command docs/examples/ Tests/Consumer/ .ci/snippets
 source .ci/lib/pages.sh
 
 # Runs the program $1 of docs/examples, which must print a line for each of the patterns behind.

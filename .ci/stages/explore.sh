@@ -2,6 +2,8 @@
 # Fix what it finds, and add the seed to .ci/seeds.
 #
 #   SEEDS=10000 .ci/run explore
+#
+# Reads: library eval
 source .ci/lib/eval.sh
 
 once build_release

@@ -2,6 +2,8 @@
 # restarts. It also catches slow failover, which it measures beside `etcdctl lock`.
 #
 #   DURATION=1200 .ci/run leaders    injects random faults for so many seconds
+#
+# Reads: library command
 source .ci/lib/builds.sh
 
 needs_lab

@@ -1,4 +1,6 @@
-# Catches code that is not formatted, and mistakes in shell scripts.
+# Catches code that is not formatted, and mistakes in scripts.
+#
+# Reads: library integrations command eval tests consumers examples checks
 source .ci/lib/common.sh
 
 swift format lint --strict --recursive --parallel Sources Tests eval Package.swift \
@@ -6,6 +8,9 @@ swift format lint --strict --recursive --parallel Sources Tests eval Package.swi
   docs/cart-service/{Package.swift,Sources,Tests}
 needs shellcheck shellcheck
 shellcheck --shell=bash --severity=warning --external-sources \
-  .ci/{run,commands,snippets,package,tag} .ci/stages/*.sh Tests/*/*.sh Tests/*/*/*.sh docs/examples/*.sh
+  .ci/{run,commands,snippets,package,tag} .ci/stages/*.sh Tests/Scenes/{,support/}*.sh \
+  docs/examples/*.sh
 # These share their variables with the scripts that read them.
 shellcheck --shell=bash --severity=warning --external-sources --exclude=SC2034,SC2154 .ci/lib/*.sh
+needs pyflakes3 pyflakes3
+pyflakes3 Tests/Scenes

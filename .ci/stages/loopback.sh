@@ -1,5 +1,7 @@
 # Catches scenarios that fail on real sockets with 64 optimised nodes, and metrics of a running
 # program that Prometheus can't read.
+#
+# Reads: library command eval docs/examples/three-terminals.sh
 source .ci/lib/eval.sh
 
 # The metrics of a node that knows another must pass `promtool check metrics`.

@@ -1,5 +1,7 @@
 # Catches a comparison with other systems that no longer builds, or leaves a cell empty; a
 # killed process that is no longer known about as soon as in Erlang; and a slow next leader.
+#
+# Reads: library command eval
 source .ci/lib/eval.sh
 
 needs go golang-go

@@ -1,5 +1,7 @@
 # Catches the return of a fault that a seed of the simulator once found, and faults in more of the
 # fixed seeds than the gate has time for.
+#
+# Reads: library eval .ci/seeds
 source .ci/lib/eval.sh
 
 once build_release

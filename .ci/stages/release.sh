@@ -1,5 +1,7 @@
 # Catches programs that need Swift's libraries or Foundation at run time, and a command grapevine
 # that fails when it is installed alone.
+#
+# Reads: library command eval
 source .ci/lib/builds.sh
 
 # A copy of grapevine, alone in its folder, runs a node and asks it.

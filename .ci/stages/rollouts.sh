@@ -1,5 +1,7 @@
 # Catches faults of the example in docs/cart-service, and requests that it fails in rolling updates
 # behind HAProxy.
+#
+# Reads: library integrations docs/cart-service/
 source .ci/lib/builds.sh
 
 build_cart_service() {

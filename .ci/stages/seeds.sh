@@ -1,5 +1,7 @@
 # Catches simulations that break a promise, with seeds that never change, and a seed that gives
 # another run in another process: Dictionary and Set are seeded anew in each.
+#
+# Reads: library eval
 source .ci/lib/eval.sh
 
 once build_release

@@ -4,6 +4,8 @@
 #   UPDATES=20 .ci/run services      makes so many rolling updates of the carts alone
 #   DURATION=600 .ci/run services    injects random faults for so many seconds per kind of lock
 #   TRANSPORTS=grpc .ci/run services uses only these transports
+#
+# Reads: library integrations Tests/Integrations/
 source .ci/lib/builds.sh
 
 # Five busy servers on an unoptimized gRPC need more than two cores, and miss their deadlines.

@@ -1,4 +1,6 @@
 # Catches data races in nodes and the transport.
+#
+# Reads: library integrations Tests/GrapevineTransportTests/ Tests/GrapevineTests/ Tests/Support/
 source .ci/lib/builds.sh
 
 build_thread() { build_some_tests thread 'GrapevineTests GrapevineTransportTests' --sanitize=thread; }

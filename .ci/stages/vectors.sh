@@ -1,4 +1,6 @@
 # Catches test vectors of placements that differ from what a second implementation, in C, computes.
+#
+# Reads: Tests/GrapevineShardingTests/Vectors/
 source .ci/lib/common.sh
 
 folder=Tests/GrapevineShardingTests/Vectors

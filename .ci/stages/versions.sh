@@ -1,4 +1,6 @@
 # Catches a line of the README that doesn't resolve to the latest release, and tags that go wrong.
+#
+# Reads: releases README.md .ci/tag
 source .ci/lib/dependent.sh
 source .ci/lib/releases.sh
 

@@ -1,4 +1,6 @@
 # Catches mistakes in the workflows for GitHub Actions, and stages that no nightly job runs.
+#
+# Reads: checks
 source .ci/lib/common.sh
 
 diff <(basename -s .sh .ci/stages/* | sort) \

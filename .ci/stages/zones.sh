@@ -1,4 +1,6 @@
 # Catches a sharded service that stops answering when a zone of real processes is cut off.
+#
+# Reads: library command Tests/Consumer/Releases/
 source .ci/lib/builds.sh
 
 needs_lab

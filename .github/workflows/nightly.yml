@@ -19,7 +19,7 @@ jobs:
           - name: gate
             stages: lint build test packages vectors examples docs release seeds commands pinned
           - name: slow tests
-            stages: slow hostile workers compatibility workflow
+            stages: slow hostile workers compatibility workflow records
           - name: optimized programs
             stages: congestion loopback peers shell leaders zones browser bench explore
           - name: mutations and sanitizers

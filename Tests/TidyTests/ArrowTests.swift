@@ -113,6 +113,18 @@ private let arrows = [
     #expect(folders.isSubset(of: arrows.map(\.folder)))
   }
 
+  /// CI relies on this when it repeats no simulation after a change to the command.
+  @Test func `keeps the command out of the simulations`() {
+    let users = SourceTree.swiftFiles(under: "eval").filter {
+      $0.imports.contains("GrapevineCommand")
+    }
+    let allowed = [
+      "Bench/Thresholds", "Machine/TemporaryFolder", "Page/Report", "Processes/ProcessTrial",
+      "Program",
+    ]
+    #expect(users.map(\.path) == allowed.map { "eval/Main/\($0).swift" })
+  }
+
   @Test func `does not use Foundation, Dispatch or the legacy testing library`() {
     let banned = ["Foundation", "FoundationEssentials", "Dispatch", "Testing"]
     for file in SourceTree.swiftFiles(under: "Sources", "eval")
