@@ -80,7 +80,7 @@ import Testing
     #expect(page.contains("prefers-color-scheme: dark") && page.contains("@media print"))
   }
 
-  @Test func `the plotted points match the measured results`() throws {
+  @Test(.slow) func `the plotted points match the measured results`() throws {
     let (page, outcome) = try Self.usual.get()
     guard case .array(let rows)? = outcome.figures.first(where: { $0.name == "losses" })?.value
     else {

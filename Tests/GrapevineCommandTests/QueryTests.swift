@@ -20,6 +20,7 @@ import Testing
       explicitName: name,
       statusPage: page
     ).configuration
+    configuration.logSink = nil
     configuration.statusPage.timeout = .seconds(60)
     return try Node(configuration)
   }

@@ -73,7 +73,7 @@ private struct Ring {
     #expect(ring.holders == [0] && ring.epoch(at: 0) == epoch)
   }
 
-  @Test(arguments: [3, 5, 9])
+  @Test(.slow, arguments: [3, 5, 9])
   func `a deaf leader steps down, and stands again when it hears a member`(count: Int) throws {
     let ring = try Ring(Array(repeating: nil, count: count), isElection: true)
     try ring.claim(at: 0)

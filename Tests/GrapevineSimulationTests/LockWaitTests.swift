@@ -274,7 +274,7 @@ import Testing
     #expect(simulation.holders(of: lock) == (wasDeaf ? [] : [0]))
   }
 
-  @Test
+  @Test(.slow)
   func `a holder loses its lock if a node that declared it down claimed the lock and crashed`()
     throws
   {

@@ -13,11 +13,14 @@ import Testing
     simulation.traffic(of: node).packetBytesIn + simulation.traffic(of: node).streamBytesIn
   }
 
-  @Test(arguments: [
-    (1, 1_500, 2, 2), (1, 16_384, 2, 2), (150, 100, 2, 2), (250, 100, 14, 2),
-    // A change that is offered is fetched once.
-    (1, 30_000, 6, 1), (350, 100, 20, 1), (1, 100_000, 20, 1), (1_000, 100, 20, 1),
-  ])
+  @Test(
+    .slow,
+    arguments: [
+      (1, 1_500, 2, 2), (1, 16_384, 2, 2), (150, 100, 2, 2), (250, 100, 14, 2),
+      // A change that is offered is fetched once.
+      (1, 30_000, 6, 1), (350, 100, 20, 1), (1, 100_000, 20, 1), (1_000, 100, 20, 1),
+    ]
+  )
   func `a large change takes the tree, and reaches each member once in each lane`(
     count: Int,
     size: Int,

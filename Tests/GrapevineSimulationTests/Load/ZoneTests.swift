@@ -24,7 +24,7 @@ import Testing
     return simulation
   }
 
-  @Test(arguments: [(500, 4), (5_000, 4), (50_000, 12)])
+  @Test(.slow, arguments: [(500, 4), (5_000, 4), (50_000, 12)])
   func `a change crosses only a few times`(size: Int, copyLimit: Int) throws {
     let simulation = try formed(size: 36)
     let before = simulation.crossedBytes
@@ -34,7 +34,7 @@ import Testing
     #expect(2 * size...copyLimit * size * 3 / 2 ~= simulation.crossedBytes - before)
   }
 
-  @Test func `a flood of broadcasts enters each zone once`() throws {
+  @Test(.slow) func `a flood of broadcasts enters each zone once`() throws {
     let simulation = try formed(size: 18)
     let before = simulation.crossedBytes
     var deliveryCount: Int = 0
@@ -88,7 +88,7 @@ import Testing
     #expect(simulation.lacking(version, of: 0).isEmpty)
   }
 
-  @Test(arguments: [("abc", 3, 0, 0), ("aba", 3, 3, 3), ("aba", 5, 0, 3), ("aaa", 5, 3, 3)])
+  @Test(.slow, arguments: [("abc", 3, 0, 0), ("aba", 3, 3, 3), ("aba", 5, 0, 3), ("aaa", 5, 3, 3)])
   func `a majority in one zone gets a warning once no missing voter is expected to mend it`(
     zones: String,
     size: Int,

@@ -44,7 +44,7 @@ import Testing
     try cluster.run(atMost: .seconds(3)) { cluster.answers.map(\.text) == ["open"] }
   }
 
-  @Test(arguments: [0, 1])
+  @Test(.slow, arguments: [0, 1])
   func `A path that is offered three times its rate keeps answering`(slowNode: Int) throws {
     let cluster = try MessageCluster(1)
     var configuration = GossipConfiguration()

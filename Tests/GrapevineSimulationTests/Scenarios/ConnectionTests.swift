@@ -22,7 +22,7 @@ import Testing
     simulation.memberEvents(of: node).count { if case .down = $0 { true } else { false } }
   }
 
-  @Test(arguments: [true, false])
+  @Test(.slow, arguments: [true, false])
   func `each of 64 nodes sends to six contacts, and answers as many`(overConnections: Bool)
     throws
   {
@@ -39,7 +39,7 @@ import Testing
     #expect((counts.reduce(0, +) <= 12 * 64) == overConnections, "\(counts)")
   }
 
-  @Test func `busy writers add only the connections to one collector`() throws {
+  @Test(.slow) func `busy writers add only the connections to one collector`() throws {
     let simulation = try settled(40)
     for step in 0..<2_000 {
       _ = try simulation.set(step % 40, "key", "\(step)")
@@ -67,7 +67,7 @@ import Testing
     #expect(simulation.destinationCounts[0] > 12)
   }
 
-  @Test(arguments: 1...3 as ClosedRange<UInt64>)
+  @Test(.slow, arguments: 1...3 as ClosedRange<UInt64>)
   func `the report of a killed process doesn't travel through it`(seed: UInt64) throws {
     let simulation = try settled(40, seed: seed)
     simulation.crash(1, .process)

@@ -22,7 +22,7 @@ import Testing
     return Double(simulation.sum(metric) - before) / 20
   }
 
-  @Test(arguments: 1...3)
+  @Test(.slow, arguments: 1...3)
   func `a change costs each node a packet for each lane, and a hint`(laneCount: Int) throws {
     func count(_ metric: (GossipMetrics) -> Int) throws -> Double {
       try Self.count(pushRedundancy: laneCount, metric) { try $0.set(1, "key", "value") }

@@ -1,5 +1,6 @@
 import GrapevineCore
 import GrapevineHashing
+import TestSupport
 import Testing
 
 struct PieceAssemblyTests {
@@ -72,7 +73,7 @@ struct EarlyPushTests {
     return bytes
   }
 
-  @Test(arguments: [(EarlySections.limit, 1), (EarlySections.sizeLimit / 2_016, 2_000)])
+  @Test(.slow, arguments: [(EarlySections.limit, 1), (EarlySections.sizeLimit / 2_016, 2_000)])
   func `pushes that overtake others are applied in order, up to the limits`(count: Int, size: Int) {
     for extra in [0, 2] {
       var stage = Stage(3)
@@ -94,7 +95,8 @@ struct EarlyPushTests {
     #expect(stage.packets(.push).count == 6)
   }
 
-  @Test func `a flood of gaps and offers stays within the limits, and its pulls end`() throws {
+  @Test(.slow) func `a flood of gaps and offers stays within the limits, and its pulls end`() throws
+  {
     var stage = Stage(6)
     for number in 1...1_000 as ClosedRange<UInt64> {
       let key = MemberKey(rawValue: number)

@@ -1,4 +1,5 @@
 import GrapevineCore
+import TestSupport
 import Testing
 
 /// Tests large entries that are pulled a few pieces at a time.
@@ -50,7 +51,8 @@ struct TransferTests {
     #expect(try Self.pull(from: nil, by: 1, &stage).isEmpty)
   }
 
-  @Test func `a transfer beyond the limit replaces the oldest, and an idle one ends`() throws {
+  @Test(.slow) func `a transfer beyond the limit replaces the oldest, and an idle one ends`() throws
+  {
     let limit = Transfers.limit
     var stage = Stage(limit + 1, warmUp: .zero)
     try Self.write(1, size: 5_000, to: &stage)
