@@ -78,8 +78,11 @@ in_own_network() {
 }
 
 # Runs `swift build` with these arguments. Only warnings and errors are printed.
+#
+# The compiler is faster if malloc uses huge pages, and caches more for each thread.
 built() {
-  bounded swift build "$@" 2>&1 | without_progress | tee "$results/built"
+  GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=4096 \
+    bounded swift build "$@" 2>&1 | without_progress | tee "$results/built"
 }
 
 # Runs a command that runs tests; it also fails if it finds no test.

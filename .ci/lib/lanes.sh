@@ -1,4 +1,4 @@
-# Runs stages: the build, then the rest of the gate in two lanes, and then the others in two lanes.
+# Runs stages: those of the gate one by one, and then the others in two lanes.
 #
 # Stages in real time mostly wait, and run one by one in the first lane. The second lane uses the
 # idle processors at the lowest priority: it makes their builds, and runs the other stages.
@@ -11,13 +11,9 @@ lock_checkout() {
 }
 
 run_stages() {
-  local stage first=() checks=() simulations=() in_real_time=() computing=()
+  local stage checks=() in_real_time=() computing=()
   for stage; do
-    if [[ $stage == lint || $stage == build ]]; then
-      first+=("$stage")
-    elif [[ $stage == seeds && $* == *build* ]]; then
-      simulations+=("$stage")
-    elif [[ " ${gate[*]} " == *" $stage "* ]]; then
+    if [[ " ${gate[*]} " == *" $stage "* ]]; then
       checks+=("$stage")
     elif grep -qx in_real_time ".ci/stages/$stage.sh"; then
       in_real_time+=("$stage")
@@ -26,10 +22,7 @@ run_stages() {
     fi
   done
   trap 'end_descendants $$; echo "interrupted; what has passed is recorded"; exit 130' INT QUIT TERM HUP
-  start_lane run_each "${first[@]}"
-  wait
   start_lane run_each "${checks[@]}"
-  start_lane when_idle run_each "${simulations[@]}"
   wait
   if ((${#in_real_time[@]} == 0)); then
     start_lane run_each "${computing[@]}"

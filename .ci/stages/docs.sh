@@ -6,9 +6,7 @@ source .ci/lib/pages.sh
 
 modules=(Grapevine{Foundation,Testing,Encryption,SwiftLog,SwiftMetrics,Tracing})
 modules+=(Grapevine{ServiceLifecycle,Etcd,GRPC})
-for module in "${modules[@]}"; do
-  built --target "$module"
-done
+once build_debug
 documented .build/debug GrapevineCore GrapevineSharding Grapevine "${modules[@]}"
 rm -rf "$results/site"
 docc merge "$results"/archives/*.doccarchive --output-path "$results/site" \

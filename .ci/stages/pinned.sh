@@ -1,5 +1,5 @@
 # Catches the return of a fault that a seed of the simulator once found, and faults in more of the
-# fixed seeds than the gate has time for.
+# fixed seeds than the stage `seeds` runs.
 #
 # Reads: library eval .ci/seeds
 source .ci/lib/eval.sh

@@ -1,5 +1,5 @@
-# Catches programs that need Swift's libraries or Foundation at run time, and a command grapevine
-# that fails when it is installed alone.
+# Catches errors and warnings in the optimized build, programs that need Swift's libraries or
+# Foundation at run time, and a command grapevine that fails when it is installed alone.
 #
 # Reads: library command eval
 source .ci/lib/builds.sh

@@ -17,7 +17,9 @@ jobs:
         # Stages that share a build share a job. The stage `workflow` checks that none is missing.
         include:
           - name: gate
-            stages: lint build test packages vectors examples docs release seeds commands pinned
+            stages: lint build test packages vectors examples docs suites
+          - name: simulations
+            stages: release seeds commands pinned
           - name: slow tests
             stages: slow hostile workers compatibility workflow records
           - name: optimized programs
