@@ -81,6 +81,7 @@ extension HandOver {
       if !entry.isInBacklog.loads { backlog.loads.append(entry.key.lock) }
       return entry.isInBacklog.loads = true
     }
+    entry.formerHolder = view.directory.holder(of: entry.key.lock).map { view.members[$0].id }
     entry.acquiringSince = now
     lastTicketNumber += 1
     let ticket = LockTicket(lock: entry.key.lock, number: lastTicketNumber)
@@ -98,6 +99,9 @@ extension HandOver {
       entry.waitingSince = nil
       return false
     }
+    // The next holder would begin the load anew, and could not know how long it takes.
+    guard entry.load?.hasFailed != false || view.isLeaving else { return false }
+    if view.isLeaving, alarm.hasPassed(stop?.drainsAt ?? .never) { return true }
     guard !view.isHandOverDue(entry.key, to: designated), let designated else { return true }
     // Without a placement, a lock acquired with `lock` rather than `serve` goes to its owner even
     // if the owner never requests it.

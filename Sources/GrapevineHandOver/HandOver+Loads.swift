@@ -3,15 +3,13 @@ package import GrapevineCore
 // Follows the loads of a ring whose keys are useless until they are loaded. A member gives back a
 // key that it can't load, provided that another member might do better.
 extension HandOver {
-  /// How long a load may take while no member has finished one.
-  private static var firstLoadLimit: TimeAmount { .seconds(60) }
-
   package mutating func handleLoaded(_ ticket: LockTicket, now: Instant) {
     change(ticket, now: now) { entry, ring in
       guard let load = entry.load.take() else { return }
       let time = ring.now.since(load.startedAt)
       ring.intake.recordLoad(taking: time, concurrency: load.concurrency, now: ring.now)
       ring.intake.recordSuccess()
+      ring.intake.setFailing(false)
     }
   }
 
@@ -19,7 +17,7 @@ extension HandOver {
   package mutating func handleFailure(_ ticket: LockTicket, now: Instant) {
     change(ticket, now: now) { entry, ring in
       entry.load?.hasFailed = true
-      guard !entry.hasLock else { return }
+      guard !entry.hasLock else { return ring.intake.setFailing(true) }
       ring.decline(&entry, hang: .zero)
       entry.stage = .idle
       entry.rest.retryAt = ring.now.advanced(
@@ -48,20 +46,34 @@ extension HandOver {
     guard alarm.hasPassed(start.advanced(by: timing.takeoverTimeout)) else { return }
     if !load.isReported { actions.append(.reportStuckLoad(key: entry.key.name)) }
     entry.load?.isReported = true
-    let usualLimit = view.longestLoad > .zero ? 4 * view.longestLoad : Self.firstLoadLimit
+    guard let generousLimit = timing.loadLimit else { return }
+    let knownTime = entry.formerHolder.flatMap { view.loadTime(of: entry.key, at: $0) }
+    let usualLimit = knownTime.map { 4 * $0 } ?? generousLimit
     guard alarm.hasPassed(start.advanced(by: usualLimit)) else { return }
     let limit = max(load.timeLimit, usualLimit)
-    let (end, hasTaker) = (
-      start.advanced(by: limit), view.hasOtherTaker(of: entry.key, isProven: true)
-    )
-    guard alarm.hasPassed(end) else {
+    guard alarm.hasPassed(start.advanced(by: limit)) else {
       // More keys would probably hang too.
-      if hasTaker { intake.pause(until: end, now: now) }
+      if knownTime != nil { intake.pause(until: start.advanced(by: limit), now: now) }
       return
     }
     intake.recordHang(limit)
-    if hasTaker { decline(&entry, hang: limit) }
+    intake.setFailing(true)
+    if view.hasOtherTaker(of: entry.key, isProven: true) { decline(&entry, hang: limit) }
     release(&entry)
+  }
+
+  /// Ends a pause if another member's loads work again, because the storage may be back.
+  mutating func followRecoveries(since earlier: [RingMember]) {
+    guard view.rules.loadsKeys, now < intake.pausedUntil else { return }
+    let hasRecovery = earlier.contains { old in
+      !old.isSelf
+        && view.directory.index(of: old.id).map { view.members[$0].hasRecovered(since: old) }
+          == true
+    }
+    guard hasRecovery else { return }
+    intake.endPause(now: now)
+    let end = now.advanced(by: Intake.pauses.lowerBound)
+    changeAll { entry, _ in entry.rest.declinesUntil = min(entry.rest.declinesUntil, end) }
   }
 
   /// Returns the load of a key that has just been granted, if the ring has loads.

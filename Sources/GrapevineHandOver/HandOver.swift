@@ -29,6 +29,8 @@ package struct HandOver: Sendable {
   private(set) var startupEndsAt = Instant.never
   /// Whether the node has stopped serving some keys, and hasn't requested any key since.
   private var hasStopped = false
+  /// In a stop with a time limit: when all keys drain at once, and when they must be unloaded.
+  package private(set) var stop: (drainsAt: Instant, unloadsBy: Instant)?
   /// Whether the node accepts no more keys.
   var isWithdrawn: Bool { announcer.header.isWithdrawn }
 
@@ -89,7 +91,9 @@ extension HandOver {
   /// - Complexity: O(members + changed locks), or O(keys) if the members or their roles changed.
   package mutating func update(_ snapshot: RingSnapshot, now: Instant) {
     tick(now)
+    let earlier = view.members
     var (keys, locks) = view.update(snapshot, now: self.now)
+    followRecoveries(since: earlier)
     switch keys {
     case .all: locks = entries.map(\.key).sorted()
     case .ownedBy(let members):
@@ -188,6 +192,14 @@ extension HandOver {
         if entry.workCount != nil { ring.drain(&entry, atMost: ring.timing.stopDrain) }
       }
     }
+  }
+
+  /// Makes a stop that begins now fit into `timeout`, even if the next holders load slowly.
+  package mutating func limitStop(to timeout: TimeAmount, now: Instant) {
+    // The last quarter is for the stop's other steps.
+    let end = now.advanced(by: timeout - timeout.quarter)
+    stop = (end - min(timing.drain, timeout.half), end)
+    withInput(now) { $0.evaluateAll() }
   }
 
   /// Releases all locks, and stops acquiring new ones.
@@ -338,7 +350,7 @@ extension HandOver {
     withInput(now) { if $0.isCurrent(ticket) { $0.change(ticket.lock, body) } }
   }
 
-  private mutating func changeAll(_ body: (inout KeyEntry, inout Self) -> Void) {
+  mutating func changeAll(_ body: (inout KeyEntry, inout Self) -> Void) {
     for lock in entries.map(\.key).sorted() { change(lock, body) }
   }
 
@@ -370,6 +382,7 @@ extension HandOver {
       announcer.needsPlace = counts.held == 0 && view.members.allSatisfy(\.isSelf)
     }
     if intake.loadedAt != nil { header.loadSeconds = intake.longestLoad / .seconds(1) + 1 }
+    header.loadChanges = intake.changeCount
     header.isReady =
       canGrant && !isWithdrawn && (view.dialect.permitsDeclining || announcer.declinedCount == 0)
     announcer.header = header

@@ -44,6 +44,10 @@ package struct HandOverTiming: Sendable {
   let startupGrace: TimeAmount
   /// The gossip interval, which also staggers the members that try to acquire an abandoned key.
   let gossipInterval: TimeAmount
+  /// How long a load may take, unless another member has loaded the key much faster.
+  ///
+  /// With nil, as in the survey's control runs, no load is ever given up.
+  package var loadLimit: TimeAmount? = .seconds(300)
 
   /// Derives the timeouts from a node's settings; `drain` is nil for a ring without a drain period.
   package init(drain: Duration?, _ configuration: GossipConfiguration) {

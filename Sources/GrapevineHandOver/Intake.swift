@@ -11,8 +11,10 @@ struct Intake: Sendable {
   /// The number of keys that may be on their way from other holders at once.
   private(set) var window: Int = 1
   private(set) var longestLoad: TimeAmount = .zero
-  /// The longest time after which the member has given up a load.
+  /// The longest timeout that a load has exceeded.
   private(set) var longestHang: TimeAmount = .zero
+  /// How often loads have begun to fail or to succeed again.
+  private(set) var changeCount: UInt64 = 0
   private var appliedPauseEnd: Instant = .zero
   private var shortestLoad: TimeAmount = .max
 
@@ -39,6 +41,12 @@ struct Intake: Sendable {
   }
 
   mutating func recordSuccess() { (pause, pausedUntil) = (.zero, .zero) }
+
+  mutating func setFailing(_ isFailing: Bool) {
+    if changeCount.isMultiple(of: 2) == isFailing { changeCount += 1 }
+  }
+
+  mutating func endPause(now: Instant) { pausedUntil = min(pausedUntil, now) }
 
   mutating func recordHang(_ time: TimeAmount) { longestHang = max(longestHang, time) }
 

@@ -23,6 +23,7 @@ struct KeyEntry: Sendable {
   /// The loading of a held key.
   struct Load: Sendable {
     let startedAt: Instant
+    /// The least time that the load gets.
     let timeLimit: TimeAmount
     /// The number of loads that ran at its start, including itself.
     let concurrency: Int
@@ -51,6 +52,8 @@ struct KeyEntry: Sendable {
   /// limit.
   var acquiringSince: Instant?
   var isInBacklog: (acquisitions: Bool, loads: Bool) = (false, false)
+  /// The member that held the key when the current acquisition began.
+  var formerHolder: MemberID?
   /// The load under the current lock, until it succeeds.
   var load: Load?
   /// After a failure: until when the node declines the key, and when it may ask its store again.

@@ -25,6 +25,14 @@ package struct RingMember: Hashable, Sendable {
 
   var place: UInt64 { header?.place ?? 0 }
   var longestLoad: TimeAmount { .seconds(header?.loadSeconds ?? 0) }
+  /// Whether the member's last load has failed, or was given up.
+  package var failsToLoad: Bool { header?.loadChanges.isMultiple(of: 2) == false }
+
+  /// Returns whether the member has finished a load since `earlier` that ends a failure or a stall.
+  func hasRecovered(since earlier: RingMember) -> Bool {
+    !failsToLoad
+      && (header?.loadChanges != earlier.header?.loadChanges || longestLoad > earlier.longestLoad)
+  }
 
   /// Returns the member as a peer, with its own role and weight.
   package func peer<Peer: RingPeer>() -> Peer { weighted(hasRoles: true).peer(zone: zone) }

@@ -57,6 +57,20 @@ package struct RingRules: Sendable {
   package func key(_ name: String) -> RingKey { RingKey(name, prefix: prefix) }
 }
 
+extension RingRules {
+  /// Creates the rules of a ring that shares `keys` evenly, regardless of roles and weights.
+  package init(prefix: String, sharing keys: [String], majorityOf: Int?) throws(ShardingError) {
+    try self.init(
+      prefix: prefix,
+      fallback: Rendezvous<WeightedMember>(),
+      placement: Rendezvous<WeightedMember>(),
+      evenKeys: keys,
+      usesRoles: false,
+      majorityOf: majorityOf
+    )
+  }
+}
+
 /// A key of a ring, with its lock ID.
 package struct RingKey: Sendable {
   package let name: String

@@ -85,7 +85,8 @@ extension RingView {
   private var ringWideFlags: [Bool] {
     [dialect.isExtended, allHavePlacements, allListsAreComplete, hasAvailableParticipant]
       + members.map(\.isLeaving)
-      + (rules.loadsKeys ? isAvailable + members.map { $0.longestLoad > .zero } : [])
+      + (rules.loadsKeys
+        ? isAvailable + members.map { $0.longestLoad > .zero && !$0.failsToLoad } : [])
   }
 
   private var allHavePlacements: Bool { members.allSatisfy { $0.header?.rules ?? 0 != 0 } }
@@ -239,8 +240,13 @@ extension RingView {
     return designated.map { directory.state(of: key.lock, at: $0) != .queued } ?? true
   }
 
-  /// The longest load that any member has announced.
-  var longestLoad: TimeAmount { members.map(\.longestLoad).max() ?? .zero }
+  /// Returns how long a former holder took at most to load a key, if it would take the key back.
+  func loadTime(of key: RingKey, at holder: MemberID) -> TimeAmount? {
+    guard let index = directory.index(of: holder), isTaker(index, of: key),
+      members[index].longestLoad > .zero, !members[index].failsToLoad
+    else { return nil }
+    return members[index].longestLoad
+  }
 
   /// Whether this node owns any evenly distributed key, or doesn't know yet.
   var ownsEvenKeys: Bool { !usesPlacement || ownIndex.map(owners.hasEvenKeys) != false }
@@ -249,10 +255,13 @@ extension RingView {
 
   /// Returns whether another member would take a key; if `isProven`, one that has loaded a key.
   func hasOtherTaker(of key: RingKey, isProven: Bool) -> Bool {
-    members.indices.contains { index in
-      index != ownIndex && isAvailable[index] && owners.includes(index) && !declines(key, index)
-        && (!isProven || members[index].longestLoad > .zero)
+    members.indices.contains {
+      isTaker($0, of: key) && (!isProven || members[$0].longestLoad > .zero)
     }
+  }
+
+  private func isTaker(_ member: Int, of key: RingKey) -> Bool {
+    member != ownIndex && isAvailable[member] && owners.includes(member) && !declines(key, member)
   }
 
   /// Returns when a member last announced many newly held keys in one update.

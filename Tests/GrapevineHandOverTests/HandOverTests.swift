@@ -86,11 +86,11 @@ private struct LoneMember {
 struct HandOverTests {
   private let names = (0..<500).map { "key-\($0)" }
 
-  @Test func `A first load that hangs starts again after a minute, and then gets two`() throws {
+  @Test func `A first load that hangs starts again after five minutes, and then gets ten`() throws {
     var member = try LoneMember(loadsKeys: true)
     member.handOver.startServing([LoneMember.key("a")], now: member.now)
     var attempts: Set<LockTicket?> = []
-    let counts = [59, 2, 118, 2].map { seconds in
+    let counts = [299, 2, 598, 2].map { seconds in
       member.run(for: .seconds(seconds))
       attempts.insert(member.tickets["a"])
       return attempts.count

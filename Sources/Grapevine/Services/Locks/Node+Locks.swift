@@ -192,17 +192,3 @@ extension Node {
     throw NodeError(.invalidChange, value: "\(drain)", reason: "a drain period can't be negative")
   }
 }
-
-extension RingRules {
-  /// Creates the rules of a ring that shares `keys` evenly, regardless of roles and weights.
-  init(prefix: String, sharing keys: [String], majorityOf: Int?) throws(ShardingError) {
-    try self.init(
-      prefix: prefix,
-      fallback: Rendezvous<Peer>(),
-      placement: Rendezvous<Peer>(),
-      evenKeys: keys,
-      usesRoles: false,
-      majorityOf: majorityOf
-    )
-  }
-}

@@ -45,6 +45,8 @@ package struct RingAnnouncement: Hashable, Sendable {
     package var loadSeconds: UInt64 = 0
     /// The number of shards, for display; zero unless the ring belongs to a sharded service.
     package var shardCount: UInt64 = 0
+    /// How often the member's loads have begun to fail or to succeed again; odd while they fail.
+    package var loadChanges: UInt64 = 0
 
     package init(rules: UInt64, isReady: Bool) {
       self.rules = rules
@@ -114,7 +116,7 @@ extension RingAnnouncement {
     Self.write(&held, atMost: remaining, to: &value)
     if !held.isEmpty || header.isTruncated { value[flags] |= Self.truncatedFlag }
     var tail: [UInt8] = []
-    for number in [header.place, header.loadSeconds, header.shardCount] {
+    for number in [header.place, header.loadSeconds, header.shardCount, header.loadChanges] {
       tail.appendVarint(number)
     }
     while tail.last == 0 { tail.removeLast() }
@@ -188,6 +190,7 @@ extension RingAnnouncement {
     if let count = try? reader.varint(value.span), count <= Self.lockLimit {
       header.shardCount = count
     }
+    header.loadChanges = (try? reader.varint(value.span)) ?? 0
   }
 
   /// Reads ``Header/usesMajority`` without decoding the lists.

@@ -43,7 +43,10 @@ struct RingAnnouncementTests {
     var named = announcement([.held])
     named.name = "é"
     #expect(named.encoded(sizeLimit: 100) == plain + [2, 0xC3, 0xA9])
-    #expect(RingAnnouncement(plain + [2, 0xC3, 0xA9, 0, 0, 0, 9]) == named)
+    named.header.loadChanges = 3
+    #expect(named.encoded(sizeLimit: 100) == plain + [2, 0xC3, 0xA9, 0, 0, 0, 3])
+    #expect(RingAnnouncement(plain + [2, 0xC3, 0xA9, 0, 0, 0, 3, 9]) == named)
+    named.header.loadChanges = 0
     #expect(RingAnnouncement(plain + [1, 0xC3]) == announcement([.held]))
     for (size, limit) in [(256, 1_000), (100 - plain.count, 100)] {
       named.name = String(repeating: "x", count: size)
