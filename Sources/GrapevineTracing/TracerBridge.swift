@@ -7,12 +7,26 @@
     private struct CallerSpan: CallSpan {
       let span: any Tracing.Span
 
+      private static let names: [ClusterMessage.Failure.Reason: String] = [
+        .noListener: "noListener", .busy: "busy", .handlerFailed: "handlerFailed",
+        .answerDropped: "answerDropped", .invalidAnswer: "invalidAnswer", .timedOut: "timedOut",
+        .down: "down", .left: "left", .cancelled: "cancelled",
+      ]
+
       func end(failure: (any Error)?) {
         if let failure {
+          span.attributes["error.type"] = Self.type(of: failure)
           span.recordError(failure)
           span.setStatus(SpanStatus(code: .error, message: "\(failure)"))
         }
         span.end()
+      }
+
+      /// Returns one of a few words for a failure, such as `timedOut` or `notHandled`.
+      private static func type(of failure: any Error) -> String {
+        let error = failure as? NodeError
+        let reason = (error?.callFailure ?? failure as? ClusterMessage.Failure)?.reason
+        return reason.flatMap { names[$0] } ?? error.map { "\($0.code)" } ?? "_OTHER"
       }
     }
 
@@ -43,7 +57,10 @@
       let response = await InstrumentationContext.$current.withValue(span.context) {
         await handler()
       }
-      if let text = response.errorText { span.setStatus(SpanStatus(code: .error, message: text)) }
+      if let text = response.errorText {
+        span.attributes["error.type"] = "handlerFailed"
+        span.setStatus(SpanStatus(code: .error, message: text))
+      }
       return response
     }
 
@@ -58,6 +75,8 @@
         context: context,
         ofKind: kind
       )
+      // `startSpan` takes no attributes, so a sampler sees only the name.
+      span.attributes["rpc.system.name"] = "grapevine"
       span.attributes["rpc.system"] = "grapevine"
       span.attributes["rpc.method"] = topic
       return span

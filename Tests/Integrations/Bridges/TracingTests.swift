@@ -66,6 +66,7 @@ import Tracing
     for await _ in try await node.ask("stock", "") {}
     for name in ["ask stock", "answer stock"] {
       #expect(try span(name).status?.message?.contains("OutOfStock") == true)
+      #expect(try span(name).attributes.get("error.type") == .string("handlerFailed"))
     }
   }
 
@@ -76,6 +77,10 @@ import Tracing
     _ = try? await node.ask("second", "", to: .named(["nobody"]))
     _ = try await node.ask("third", "", to: .others)
     #expect(tracer.finishedSpans.map(\.status?.code) == [.error, .error, nil])
+    for span in tracer.finishedSpans.prefix(2) {
+      #expect(span.attributes.get("error.type") == .string("unknownMember"))
+      #expect(span.attributes.get("rpc.system.name") == .string("grapevine"))
+    }
   }
 
   @Test func `A call without a context starts a new trace, and needs no tracer at its receiver`()
