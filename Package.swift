@@ -6,6 +6,10 @@ let engine: [Target] = [
   .target(name: "GrapevineCore", dependencies: ["GrapevineHashing"]),
   .target(name: "GrapevineSharding", dependencies: ["GrapevineHashing"]),
   .target(name: "GrapevineHandOver", dependencies: ["GrapevineCore", "GrapevineSharding"]),
+  .target(
+    name: "GrapevineRequests",
+    dependencies: ["GrapevineCore", "GrapevineHandOver", "GrapevineSharding"]
+  ),
 ]
 
 /// What a program imports: nodes that run the engine on sockets.
@@ -15,7 +19,10 @@ let library: [Target] = [
   .target(name: "GrapevineTransport", dependencies: ["CGrapevineLinux", "GrapevineCore"]),
   .target(
     name: "Grapevine",
-    dependencies: ["GrapevineCore", "GrapevineHandOver", "GrapevineSharding", "GrapevineTransport"]
+    dependencies: [
+      "GrapevineCore", "GrapevineHandOver", "GrapevineRequests", "GrapevineSharding",
+      "GrapevineTransport",
+    ]
   ),
   .target(name: "GrapevineFoundation", dependencies: ["Grapevine"]),
 ]
@@ -100,7 +107,8 @@ let evaluation: [Target] = [
   .target(
     name: "GrapevineTrials",
     dependencies: [
-      "GrapevineCore", "GrapevineHandOver", "GrapevineHashing", "GrapevineSharding",
+      "GrapevineCore", "GrapevineHandOver", "GrapevineHashing", "GrapevineRequests",
+      "GrapevineSharding",
       "GrapevineSimulation",
     ],
     path: "eval/Trials"
@@ -179,6 +187,10 @@ let tests: [Target] = [
   .testTarget(
     name: "GrapevineHandOverTests",
     dependencies: ["GrapevineCore", "GrapevineHandOver", "GrapevineSharding"]
+  ),
+  .testTarget(
+    name: "GrapevineRequestsTests",
+    dependencies: ["GrapevineCore", "GrapevineRequests"]
   ),
   .testTarget(
     name: "GrapevineTransportTests",

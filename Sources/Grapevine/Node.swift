@@ -41,7 +41,6 @@ public final class Node: Sendable {
   let joinedRings: Locked<ObjectList<LockRing>> = Locked(ObjectList())
   /// The rings of the sharded services, also while they wait for the seeds.
   let services: Locked<ObjectList<LockRing>> = Locked(ObjectList())
-  let keyWindows: KeyWindows
   package let loop: Loop
   let log: NodeLog
   let seedRefresher: SeedRefresher
@@ -64,7 +63,6 @@ public final class Node: Sendable {
     zone = configuration.zone
     watcherQueueLimit = configuration.watcherQueueLimit
     watcherQueueByteLimit = configuration.watcherQueueByteLimit
-    keyWindows = KeyWindows(limit: watcherQueueLimit, byteLimit: watcherQueueByteLimit)
     log = NodeLog(sink: configuration.logSink, node: name, thread: loop.logThread)
     seedRefresher = SeedRefresher(
       seeds: configuration.seeds,
@@ -107,7 +105,7 @@ public final class Node: Sendable {
       delegate: hub,
       sealing: sealing
     )
-    hub.messages.start(runtime: runtime)
+    hub.messages.start(runtime: runtime, loop: loop)
     if journal != nil { runtime.withEngine { engine, _ in engine.enableDetails() } }
     do {
       if configuration.statusPage.isOnGossipPort {

@@ -1,4 +1,5 @@
 import GrapevineCore
+import GrapevineRequests
 import GrapevineTransport
 import Synchronization
 
@@ -74,7 +75,12 @@ final class NodeHub: Sendable {
     self.journal = journal
     rings = journal == nil ? nil : RingMonitor()
     let topics = journal == nil ? nil : TopicTable()
-    messages = MessageRouter(topics: topics, tracer: tracer, failures: failures)
+    messages = MessageRouter(
+      topics: topics,
+      tracer: tracer,
+      failures: failures,
+      peerPublisher: peerPublisher
+    )
     self.onPeerLost = onPeerLost
   }
 
@@ -256,6 +262,7 @@ extension NodeHub {
 
   /// Makes the node refuse new writes and messages; call this under the engine's lock.
   func beginLeaving() {
+    messages.setPhase(.leaving)
     state.withLock { state in
       guard case .notRequested = state.leaveState else { return }
       state.leaveState = .delivering
@@ -271,7 +278,8 @@ extension NodeHub {
   /// true for the first request only. The caller must then start the engine's leave, without
   /// releasing the engine's lock in between.
   func expectLeaveReport(_ promise: Promise<LeaveReport?>) -> Bool {
-    state.withLock { state in
+    messages.setPhase(.left)
+    return state.withLock { state in
       defer { needsDelivery.store(true, ordering: .sequentiallyConsistent) }
       switch state.leaveState {
       case _ where state.isClosed: state.callbacks.append { promise.fulfill(nil) }

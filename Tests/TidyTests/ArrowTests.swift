@@ -19,12 +19,13 @@ private let arrows = [
   Arrow("Sources/GrapevineCore", ["GrapevineHashing"]),
   Arrow("Sources/GrapevineSharding", ["GrapevineHashing"]),
   Arrow("Sources/GrapevineHandOver", ["GrapevineCore", "GrapevineSharding"]),
+  Arrow("Sources/GrapevineRequests", ["GrapevineCore", "GrapevineHandOver", "GrapevineSharding"]),
   Arrow("Sources/GrapevineSimulation", ["GrapevineCore", "GrapevineHashing"]),
   Arrow(
     "eval/Trials",
     [
       "GrapevineCore", "GrapevineHandOver", "GrapevineHashing", "GrapevineSharding",
-      "GrapevineSimulation",
+      "GrapevineRequests", "GrapevineSimulation",
     ]
   ),
   Arrow(
@@ -42,7 +43,7 @@ private let arrows = [
     "Sources/Grapevine",
     [
       "GrapevineCore", "GrapevineHandOver", "GrapevineTransport", "GrapevineSharding", "Glibc",
-      "Synchronization",
+      "GrapevineRequests", "Synchronization",
     ]
   ),
   Arrow("Sources/GrapevineFoundation", ["FoundationEssentials", "Grapevine"]),

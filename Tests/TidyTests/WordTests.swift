@@ -64,6 +64,7 @@ private struct Exception: Sendable {
     SourceTree.swiftFiles(
       under: "Sources/GrapevineCore",
       "Sources/GrapevineHandOver",
+      "Sources/GrapevineRequests",
       "Sources/GrapevineSharding",
       "Sources/GrapevineSimulation",
       "eval/Trials"

@@ -69,7 +69,7 @@ final class FailureLog: Sendable {
         "a handler failed",
         ["topic": topic, "reason": reason]
       )
-    } else if response.isBusy {
+    } else if response.isOverload {
       record(
         \.refusedCalls,
         of: topic,

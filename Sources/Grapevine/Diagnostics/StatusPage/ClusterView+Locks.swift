@@ -1,5 +1,6 @@
 import GrapevineCore
 import GrapevineHandOver
+import GrapevineRequests
 
 // Renders lock rings and elections as the JSON of `/locks`.
 extension ClusterView {
@@ -105,6 +106,7 @@ extension RingMember {
   fileprivate var stateName: String {
     if isLeaving { return "leaving" }
     if header?.isWithdrawn == true { return "stopped" }
+    if failsToLoad { return "failing" }
     return header?.isReady == false ? "waiting" : "ready"
   }
 }

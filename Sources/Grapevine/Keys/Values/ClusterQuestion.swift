@@ -1,4 +1,5 @@
 public import GrapevineCore
+import GrapevineRequests
 import GrapevineTransport
 
 /// A typed topic for questions: its name together with the types of its requests and answers.
@@ -61,15 +62,9 @@ extension Node {
     timeout: Duration = .seconds(10),
     whenFull: WhenFull = .wait
   ) async throws(NodeError) -> Answer {
-    let call = OutgoingCall(
-      kind: .ask,
-      topic: question.name,
-      payload: try question.request.encode(request, for: question.name),
-      recipients: [member],
-      deadline: MonotonicClock.now() + timeout,
-      whenFull: whenFull
-    )
-    return try decode(await sender.response(to: call), answering: question)
+    let bytes = try question.request.encode(request, for: question.name)
+    let call = Outgoing(bytes, on: question.name, to: .member(member), timeout, whenFull)
+    return try decode(await sender.answer(to: call), answering: question)
   }
 
   func decode<Answer>(
@@ -79,7 +74,7 @@ extension Node {
     do {
       return try ReportingDecoder(question.answer, hub: hub).decode(message)
     } catch {
-      throw sender.error(for: .invalidAnswer(of: message.sender, error), on: question.name)
+      throw sender.error(for: .failed(.invalidAnswer(of: message.sender, error)), on: question.name)
     }
   }
 

@@ -24,7 +24,7 @@ struct Departure: Sendable {
   func finishWork(afterDrain: () async -> Void = {}) async throws(NodeError) {
     guard !hub.isLeaving else { return await afterDrain() }
     // A handler that makes its node leave must not wait for itself.
-    OpenQuestion.current?.abandon()
+    HandlerContext.current?.abandon()
     let rings = node.joinedRings.withLock { Array($0) }
     if drain > .zero {
       try node.announceLeaving()
@@ -66,10 +66,10 @@ struct Departure: Sendable {
     let router = hub.messages
     router.changeReceivers { $0.refusesCalls = true }
     await wait(atMost: Self.queueTimeout, for: router.inspectReceivers(\.isIdle))
-    router.changeReceivers { $0.refuseQueuedCalls() }
+    router.refuseQueuedCalls()
     await wait(
       atMost: Self.timeout - Self.queueTimeout,
-      for: router.inspectReceivers(\.questionCount) == 0
+      for: !router.inspectReceivers(\.hasOpenQuestions)
     )
     var unreadCount: Int { router.inspectReceivers(\.unreadCount) }
     guard unreadCount > 0 else { return }

@@ -40,6 +40,7 @@ final class NodeScope: Sendable {
     let timer = Task {
       guard let timeout else { return }
       await stopHasBegun.value { stopHasBegun.fulfill(()) }
+      for ring in node.services.withLock({ Array($0) }) { ring.limitStop(to: timeout) }
       await node.loop.sleep(for: timeout)
       isLate.fulfill(true)
     }

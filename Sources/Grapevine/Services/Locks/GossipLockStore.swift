@@ -55,8 +55,7 @@ final class GossipLockStore: RetryingLockStore {
   }
 
   func guarantees(_ key: String, epoch: UInt64) -> Bool {
-    let id = LockID(prefix: prefix, key: key)
-    return runtime.inspectEngine { engine, now in engine.holds(id, epoch: epoch, now: now) }
+    holds(LockID(prefix: prefix, key: key), epoch: epoch)
   }
 
   var canGrant: Bool { runtime.inspectEngine { $0.canAcquireLocks(in: ring, now: $1) } }
@@ -65,6 +64,10 @@ final class GossipLockStore: RetryingLockStore {
 // MARK: Abilities that other stores lack
 
 extension GossipLockStore {
+  func holds(_ id: LockID, epoch: UInt64) -> Bool {
+    runtime.inspectEngine { $0.holds(id, epoch: epoch, now: $1) }
+  }
+
   func endWork(under id: LockID) { runtime.withEngine { $0.endWork(under: id, now: $1) } }
 
   func raiseEpoch(of id: LockID, to epoch: UInt64) {

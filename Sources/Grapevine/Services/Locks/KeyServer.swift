@@ -18,10 +18,17 @@ final class KeyServer: Sendable {
   /// The served keys, without duplicates.
   let keys: [RingKey]
   private let waitsForOverruns: Bool
+  /// Called at once for each lock, while its work may still wait for a thread.
+  private let onGrant: @Sendable (OwnershipLock) -> Void
   private let state = Locked(State())
   private let changes = Waiters()
 
-  init(_ names: [String], prefix: String, waitsForOverruns: Bool) throws(NodeError) {
+  init(
+    _ names: [String],
+    prefix: String,
+    waitsForOverruns: Bool,
+    onGrant: @escaping @Sendable (OwnershipLock) -> Void
+  ) throws(NodeError) {
     var seen: [LockID: String] = [:]
     var keys: [RingKey] = []
     for key in names.lazy.map({ RingKey($0, prefix: prefix) }) {
@@ -32,10 +39,12 @@ final class KeyServer: Sendable {
       guard other.utf8.elementsEqual(key.name.utf8) else { throw .lockCollision(key.name, other) }
     }
     self.keys = keys
+    self.onGrant = onGrant
     self.waitsForOverruns = waitsForOverruns
   }
 
   func handleGrant(_ lock: OwnershipLock) {
+    onGrant(lock)
     state.withLock { if $0.outcome == nil { $0.grantedLocks.append(lock) } }
     changes.wake()
   }

@@ -214,11 +214,24 @@ extension LockRing {
     _ keys: [String],
     _ body: @escaping @Sendable (OwnershipLock) async throws -> Void
   ) async throws {
+    try await serve(keys, onGrant: { _ in }, body)
+  }
+
+  func serve(
+    _ keys: [String],
+    onGrant: @escaping @Sendable (OwnershipLock) -> Void,
+    _ body: @escaping @Sendable (OwnershipLock) async throws -> Void
+  ) async throws {
     try Task.checkCancellation()
     do {
       try hub.checkActive(name)
       refreshMembers()
-      let server = try KeyServer(keys, prefix: prefix, waitsForOverruns: !hasDrainPeriod)
+      let server = try KeyServer(
+        keys,
+        prefix: prefix,
+        waitsForOverruns: !hasDrainPeriod,
+        onGrant: onGrant
+      )
       let supervision = Task { [hub] in
         guard let shutdown = hub.taskShutdown.withLock({ $0 }) else { return }
         try await shutdown()
@@ -274,6 +287,13 @@ extension LockRing {
       // lead to calls to the store.
       Task { driver.update { $0.beginClosing(now: $1) } }
     }
+  }
+
+  /// When a node with a `stopTimeout` must have unloaded its shards.
+  var handOverDeadline: Instant { driver.read { $0.stop?.unloadsBy ?? .never } }
+
+  func limitStop(to timeout: Duration) {
+    driver.update { $0.limitStop(to: TimeAmount(timeout), now: $1) }
   }
 
   /// Waits until this leaving node holds no lock of the ring.

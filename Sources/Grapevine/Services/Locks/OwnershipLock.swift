@@ -1,5 +1,6 @@
 package import GrapevineCore
 import GrapevineHandOver
+import GrapevineRequests
 import GrapevineTransport
 
 /// The lock of a key, which this node holds until the lock is released, handed over or lost.
@@ -35,7 +36,7 @@ public final class OwnershipLock: Sendable {
     /// Called when the work has outlasted the drain period.
     let abandon: @Sendable () -> Void
     /// The question that the work answers, if any.
-    let question: OpenQuestion?
+    let question: HandlerContext?
   }
 
   private struct State {
@@ -48,8 +49,8 @@ public final class OwnershipLock: Sendable {
   let ticket: LockTicket
   private let driver: RingDriver
   private let state = Locked(State())
-  /// Tasks that wait for the end of the lock, or for a change of the shard under it.
-  let changes: Waiters = Waiters()
+  /// Tasks that wait for the end of the lock.
+  private let changes: Waiters = Waiters()
 
   init(key: String, epoch: UInt64, ticket: LockTicket, driver: RingDriver) {
     self.key = key
@@ -64,7 +65,11 @@ public final class OwnershipLock: Sendable {
   /// process resumes from a pause that was too long.
   public var isHeld: Bool {
     guard phase != .ended else { return false }
-    if driver.store.guarantees(key, epoch: epoch) { return true }
+    if driver.engineStore?.holds(ticket.lock, epoch: epoch)
+      ?? driver.store.guarantees(key, epoch: epoch)
+    {
+      return true
+    }
     end(mayBlock: false)()
     // The engine reports the loss itself, with its reason.
     if driver.engineStore == nil { driver.log.recordLoss(of: key, nil) }
@@ -165,7 +170,7 @@ extension OwnershipLock {
   /// - Returns: The task that runs the work.
   func start<Result: Sendable>(
     _ body: @escaping @Sendable () async throws -> Result,
-    answering question: OpenQuestion? = nil,
+    answering question: HandlerContext? = nil,
     onOverrun: @escaping @Sendable () -> Void = {},
     onEnd: @escaping @Sendable () -> Void = {}
   ) -> Task<Result, any Error>? {
@@ -223,7 +228,7 @@ extension OwnershipLock {
       return state.work.values.filter { state.phase == .held || $0.question != nil }
     }
     return { [changes] in
-      for work in running where phase == .ended || work.question?.isAwaited != true {
+      for work in running where phase == .ended || work.question?.awaitedJob == nil {
         if mayBlock { work.cancel() } else { Task.detached(priority: .high) { work.cancel() } }
       }
       if phase == .ended { changes.wake() }

@@ -9,8 +9,6 @@ final class RingDirectoryCache: Sendable {
     var directory = RingDirectory()
     /// The peer change count that the directory reflects.
     var changeCount: UInt64?
-    /// The number of shards that a caller last expected, and the fingerprint of such a service.
-    var service: (shardCount: Int, rules: UInt64) = (0, 0)
   }
 
   /// The maximum number of cached rings; adding another clears the cache.
@@ -27,24 +25,6 @@ final class RingDirectoryCache: Sendable {
     let lock = LockID(prefix: prefix, key: key)
     return read(prefix, at: changeCount, runtime) { entry in
       entry.directory.holder(of: lock).map { entry.directory.members[$0].peer() }
-    }
-  }
-
-  func vacancy(
-    of shard: String,
-    among count: Int,
-    inRing prefix: String,
-    at changeCount: UInt64,
-    _ runtime: NodeRuntime
-  ) -> RingDirectory.Vacancy {
-    read(prefix, at: changeCount, runtime) { entry in
-      if entry.service.shardCount != count {
-        let shards = (0..<count).map { ShardRequest.name(ofShard: $0, in: prefix) }
-        let rules = try? RingRules(prefix: prefix, sharing: shards, majorityOf: nil)
-        entry.service = (count, rules?.fingerprint ?? 0)
-      }
-      let lock = LockID(prefix: prefix, key: shard)
-      return entry.directory.vacancyReason(of: lock, rules: entry.service.rules)
     }
   }
 

@@ -1,4 +1,5 @@
 package import GrapevineCore
+import GrapevineRequests
 
 /// Makes spans for calls, without tying this module to a tracing library.
 package protocol CallTracer: Sendable {
@@ -24,21 +25,19 @@ package enum CallDestination: Sendable {
 }
 
 extension MessageSender {
-  /// Runs a call to one member in a span, and passes it the context to send.
-  func traced(
-    _ kind: CallMessage.Kind,
-    on topic: String,
-    to destination: CallDestination,
-    _ call: (_ context: [UInt8]) async throws(NodeError) -> ClusterMessage
-  ) async throws(NodeError) -> ClusterMessage {
-    let trace = hub.messages.tracer?.startSpan(kind, on: topic, to: destination)
-    do {
-      let response = try await call(trace?.context ?? [])
-      trace?.span.end(failure: nil)
-      return response
-    } catch {
-      trace?.span.end(failure: error)
-      throw error
+  /// Starts the span of a call, if the node has a tracer, and gives the call its context.
+  func startSpan(for message: inout Outgoing) -> (any CallSpan)? {
+    guard let tracer = hub.messages.tracer else { return nil }
+    let destination: CallDestination
+    switch message.target {
+    case .member(let name): destination = .members([name])
+    case .group(let names): destination = .members(names)
+    case .shard(let number, _):
+      destination = .shard(ShardRequest.name(ofShard: number, in: message.topic))
+    case .everyone, .caller: return nil
     }
+    let (span, context) = tracer.startSpan(message.kind, on: message.topic, to: destination)
+    message.context = context
+    return span
   }
 }

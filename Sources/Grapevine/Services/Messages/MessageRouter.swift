@@ -1,74 +1,57 @@
 import GrapevineCore
+import GrapevineRequests
 import GrapevineTransport
+import Synchronization
 
 /// Dispatches the engine's message events to the program's receivers and callers.
 ///
 /// `collect` runs under the engine's lock and only fills queues. `deliver` runs after unlocking.
 final class MessageRouter: Sendable {
-  typealias Outcome = Result<ClusterMessage, ClusterMessage.Failure>
-
-  /// The destination of an outgoing call's outcomes.
-  enum Caller {
-    /// Gets the only recipient's outcome, or nil if the call ends without one.
-    case single(Promise<Outcome?>)
-    case group(PendingCall)
-  }
-
-  struct OpenCall {
-    let caller: Caller
-    let lane: BackpressureQueue.Lane
-    let timeout: TimeAmount
-  }
-
-  private struct State {
+  struct State {
     weak var runtime: NodeRuntime?
-    var receivers = Receivers()
-    var calls: [CallID: OpenCall] = [:]
-    var outcomes: [(Promise<Outcome?>, Outcome?)] = []
-    /// The number of open questions about keys, including those that wait for a holder.
-    var shardCallCount: Int = 0
+    weak var loop: Node.Loop?
+    var receivers: Receivers = Receivers()
+    var calls: CallDriver = CallDriver()
     /// The handler tasks, and whether each is cancelled when the node closes.
     var tasks: [Task<Void, Never>: Bool] = [:]
-    var hasEnded = false
-    /// Whether the engine may have capacity for waiting messages.
-    var hasCapacity = false
+    var hasEnded: Bool = false
 
-    mutating func end(_ caller: Caller) {
-      switch caller {
-      case .single(let promise): outcomes.append((promise, nil))
-      case .group(let call): receivers.finish(call.answers)
-      }
+    var needsDelivery: Bool {
+      !receivers.toWake.isEmpty || !receivers.responses.isEmpty || !calls.toResume.isEmpty
+        || calls.caller.hasWork
     }
   }
 
-  let backpressure = BackpressureQueue()
   /// Wakes a leaving node whenever the receivers or the engine make progress.
   let progress = Waiters()
   /// The per-topic counters, or nil if the node has no status page.
   let topics: TopicTable?
   let tracer: (any CallTracer)?
   private let failures: FailureLog
-  private let state = Locked(State())
+  let peerPublisher: PeerPublisher
+  let state: Locked<State> = Locked(State())
+  let lastTicket: Atomic<Int> = Atomic(0)
 
-  init(topics: TopicTable?, tracer: (any CallTracer)?, failures: FailureLog) {
+  init(
+    topics: TopicTable?,
+    tracer: (any CallTracer)?,
+    failures: FailureLog,
+    peerPublisher: PeerPublisher
+  ) {
     self.tracer = tracer
     self.failures = failures
     self.topics = topics
+    self.peerPublisher = peerPublisher
   }
 
-  func start(runtime: NodeRuntime) {
-    state.withLock { $0.runtime = runtime }
+  func start(runtime: NodeRuntime, loop: Node.Loop) {
+    state.withLock { ($0.runtime, $0.loop) = (runtime, loop) }
   }
 
   func fillCounters(in metrics: inout ClusterMessage.Metrics) {
     (metrics.unheard, metrics.overflows) = state.withLock {
       ($0.receivers.unheardCount, $0.receivers.overflowCount)
     }
-  }
-
-  /// Responds to a call; if the response can't be queued, the caller times out.
-  func respond(_ response: CallResponse, to call: IncomingCall) {
-    try? state.withLock { $0.runtime }?.withEngine { try $0.respond(response, to: call, now: $1) }
   }
 
   func inspectReceivers<Value: Sendable>(_ body: (Receivers) -> Value) -> Value {
@@ -85,8 +68,7 @@ final class MessageRouter: Sendable {
       body(&state)
       if state.hasEnded { state.receivers.finishAll() }
       if state.receivers.refusesCalls { state.receivers.wake(progress) }
-      return !state.receivers.toWake.isEmpty || !state.receivers.responses.isEmpty
-        || !state.outcomes.isEmpty
+      return state.needsDelivery
     }
     if hasWork { deliver() }
   }
@@ -95,35 +77,24 @@ final class MessageRouter: Sendable {
 // MARK: Calls from the hub
 extension MessageRouter {
   func collect(_ event: MessageEvent, now: Instant) {
-    if case .outcome(let id, .failure(let failure)) = event, failure.reason == .timedOut,
-      let call = state.withLock({ $0.calls[id] })
-    {
-      backpressure.recordTimeout(in: call.lane, after: call.timeout)
-    }
     state.withLock { state in
       switch event {
       case .broadcast(let message):
         recordIncoming(message, &state.receivers, now) { $0.enqueue(message) }
       case .call(let call):
-        let isCalling = !state.calls.isEmpty
+        let isCalling = state.calls.caller.isCalling
         recordIncoming(call.message, &state.receivers, now) {
-          $0.enqueue(call, nodeIsCalling: isCalling)
+          $0.enqueue(call, nodeIsCalling: isCalling, now: now)
         }
       case .missed(let count, let topic, _):
         state.receivers.recordMissed(count, on: topic)
         topics?.record(topic, isForeign: true) { $0.missed = min($0.missed + count, 1 << 62) }
       case .outcome(let id, let outcome):
-        let open = state.calls.removeValue(forKey: id)
-        switch open?.caller {
-        case .single(let promise): state.outcomes.append((promise, outcome))
-        case .group(let call):
-          if !call.record(outcome) { state.calls[id] = open }
-          state.receivers.wake(call.answers.readers)
-        case nil: break
-        }
+        state.calls.caller.handle(outcome, of: id, now: now)
+        state.calls.applyActions(&state.receivers, topics, now: now)
         if state.receivers.refusesCalls { state.receivers.wake(progress) }
       case .progress:
-        state.hasCapacity = true
+        state.calls.caller.handleProgress()
         state.receivers.wake(progress)
       }
     }
@@ -146,11 +117,12 @@ extension MessageRouter {
   }
 
   func deliver() {
-    var outcomes: [(Promise<Outcome?>, Outcome?)] = []
-    let (toWake, responses, hasCapacity, runtime) = state.withLock { state in
-      swap(&outcomes, &state.outcomes)
-      defer { (state.receivers.toWake, state.receivers.responses) = ([], []) }
-      return (state.receivers.toWake, state.receivers.responses, state.hasCapacity, state.runtime)
+    var toResume: [(waiter: CallDriver.Waiter, result: CallResult?)] = []
+    let (toWake, responses, hasWork, runtime) = state.withLock { state in
+      swap(&toResume, &state.calls.toResume)
+      let (toWake, responses) = (state.receivers.toWake, state.receivers.responses)
+      (state.receivers.toWake, state.receivers.responses) = ([], [])
+      return (toWake, responses, state.calls.caller.hasWork, state.runtime)
     }
     if !responses.isEmpty {
       for (response, call) in responses { failures.record(response, to: call) }
@@ -158,18 +130,18 @@ extension MessageRouter {
         for (response, call) in responses { try? engine.respond(response, to: call, now: now) }
       }
     }
-    for (promise, outcome) in outcomes { promise.fulfill(outcome) }
+    for (waiter, result) in toResume { waiter.resume(returning: result) }
     for readers in toWake { readers.wake() }
-    if hasCapacity, let runtime { retryWaitingSends(runtime) }
+    if hasWork, let runtime { withCaller(on: runtime) { $0.calls.caller.advance(&$1, now: $2) } }
   }
 
   /// Ends all current and future receivers and calls; queued messages can still be read.
   func end() {
-    backpressure.end()
     change { state in
       state.hasEnded = true
-      for call in state.calls.values { state.end(call.caller) }
-      state.calls = [:]
+      state.calls.caller.end()
+      state.calls.applyActions(&state.receivers, topics, now: MonotonicClock.now())
+      state.receivers.wake(peerPublisher.waiters)
       state.receivers.wake(progress)
     }
     for case (let task, true) in state.withLock({ $0.tasks }) { task.cancel() }
@@ -182,11 +154,6 @@ extension MessageRouter {
     for task in tasks { task.cancel() }
     return tasks
   }
-
-  private func retryWaitingSends(_ runtime: NodeRuntime) {
-    state.withLock { $0.hasCapacity = false }
-    for entry in runtime.withEngine(backpressure.retry) { entry.promise.fulfill(()) }
-  }
 }
 
 // MARK: Calls from the public API
@@ -198,7 +165,7 @@ extension MessageRouter {
     let item = await listener.inbox.next()
     change { state in
       listener.endWaiting(with: item)
-      state.receivers.acceptSends(of: listener, nodeIsCalling: !state.calls.isEmpty)
+      state.receivers.acceptSends(of: listener, nodeIsCalling: state.calls.caller.isCalling)
     }
     return item
   }
@@ -220,31 +187,11 @@ extension MessageRouter {
     }
   }
 
-  /// Registers a call to collect its outcomes.
-  ///
-  /// Start the call and register it without releasing the engine's lock in between.
-  func register(_ open: OpenCall, as id: CallID, _ engine: inout Engine, now: Instant) {
-    let responses = state.withLock { state in
-      // Nobody waits for the caller yet, so it can end under the locks.
-      switch open.caller {
-      case .single(let promise) where state.hasEnded: promise.fulfill(nil)
-      case .group(let call) where state.hasEnded || call.members.isEmpty: call.answers.finish()
-      case .single, .group:
-        state.calls[id] = open
-        state.receivers.acceptQueuedSends()
-      }
-      return exchange(&state.receivers.responses, with: [])
+  /// Refuses the questions that no handler has started, and all unaccepted `send` calls.
+  func refuseQueuedCalls() {
+    changeReceivers { $0.refuseQueuedSends() }
+    for responder in inspectReceivers({ Array($0.runningResponders) }) {
+      responder.update { $0.refuseWaiting(now: $1) }
     }
-    for (response, call) in responses { try? engine.respond(response, to: call, now: now) }
   }
-
-  func cancel(_ id: CallID) {
-    var runtime: NodeRuntime?
-    change { if $0.calls.removeValue(forKey: id) != nil { runtime = $0.runtime } }
-    runtime?.withEngine { engine, _ in engine.cancelCall(id) }
-  }
-
-  func changeShardCallCount(by difference: Int) { change { $0.shardCallCount += difference } }
-
-  var hasOpenCalls: Bool { state.withLock { !$0.calls.isEmpty || $0.shardCallCount > 0 } }
 }

@@ -1,7 +1,8 @@
 import GrapevineCore
+import GrapevineRequests
 import GrapevineTransport
 
-/// Submits messages to the engine, and waits for capacity when the engine is full.
+/// Sends a node's messages, and turns their results into answers and errors.
 ///
 /// It doesn't keep the node alive.
 struct MessageSender: Sendable {
@@ -25,62 +26,82 @@ struct MessageSender: Sendable {
     }
   }
 
-  /// Runs `body`, waiting in `lane` until the engine has capacity or `deadline` passes.
-  func attempt<Value: Sendable>(
-    in lane: BackpressureQueue.Lane,
-    until deadline: Instant,
-    _ body: @escaping @Sendable (inout Engine, Instant) throws(MessageRefusal) -> Value
-  ) async throws(NodeError) -> Value {
-    guard !Task.isCancelled else { throw .cancelled(name) }
-    guard !hub.isClosed else { throw .closed(name) }
-    var outcome: Result<Value, MessageRefusal> = .failure(.queued)
-    let wait: (BackpressureQueue.Entry, Locked<Result<Value, MessageRefusal>>)? = runtime.withEngine
-    { engine, now in
-      let queue = hub.messages.backpressure
-      guard lane.kind.isFollowUp || !hub.isLeaving else {
-        outcome = .failure(.inactive(.hasLeft))
-        return nil
-      }
-      if queue.count(in: lane) == 0 {
-        outcome = Result { () throws(MessageRefusal) in try body(&engine, now) }
-        guard case .failure(.full) = outcome else { return nil }
-      }
-      guard now < deadline else { return nil }
-      let latest = Locked(outcome)
-      let entry = BackpressureQueue.Entry(during: now..<deadline) { engine, now in
-        let result = Result { () throws(MessageRefusal) in try body(&engine, now) }
-        latest.withLock { $0 = result }
-        return if case .failure(.full) = result { false } else { true }
-      }
-      queue.append(entry, to: lane)
-      return (entry, latest)
+  /// Makes a call to one member or shard, and returns its answer.
+  ///
+  /// `key` names a question about a key in errors.
+  func answer(to message: consuming Outgoing, key: String? = nil) async throws(NodeError)
+    -> ClusterMessage
+  {
+    let (topic, span) = (message.topic, startSpan(for: &message))
+    let result = await result(of: message)
+    guard case .answered(let answer) = result else {
+      let error = error(for: result, on: topic, key: key)
+      span?.end(failure: error)
+      throw error
     }
-    if let (entry, latest) = wait {
-      await OpenQuestion.waiting { await loop.wait(for: entry.promise, until: deadline) }
-      runtime.inspectEngine { _, _ in entry.withdraw() }
-      outcome = latest.withLock { $0 }
-    }
-    switch outcome {
-    case .success(let value): return value
-    case .failure(let refusal):
-      if wait != nil, Task.isCancelled { throw .cancelled(name) }
-      throw hub.endReason(name) ?? NodeError(refusal, topic: lane.topic.name, name: name)
-    }
+    span?.end(failure: nil)
+    return answer
   }
 
-  /// Sends a handler's response, unless the caller has timed out.
+  /// Waits until the engine has taken a broadcast, or a question to a group.
+  func send(_ message: Outgoing, for group: PendingCall? = nil) async throws(NodeError) {
+    let result = await result(of: message, for: group)
+    guard case .sent = result else { throw error(for: result, on: message.topic) }
+  }
+
+  /// Sends a handler's response, and waits for room if the engine is full.
   func respond(_ response: CallResponse, to call: IncomingCall) async {
-    if !hub.isClosed { hub.failures.record(response, to: call) }
-    guard MonotonicClock.now() < call.deadline else { return }
-    let (topic, caller) = (call.message.topic, call.message.sender.name)
-    let lane = BackpressureQueue.Lane(.response, topic: topic, recipients: [caller])
-    do {
-      try await attempt(in: lane, until: call.deadline) {
-        (engine, now) throws(MessageRefusal) in try engine.respond(response, to: call, now: now)
-      }
-    } catch {
-      if error.code == .cancelled { hub.messages.respond(response, to: call) }
+    if hub.messages.waitingCount == 0 || Task.isCancelled {
+      let isSent = runtime.withEngine { (try? $0.respond(response, to: call, now: $1)) != nil }
+      guard !isSent else { return }
     }
+    let target = Outgoing.Target.caller(of: call, response)
+    let message = Outgoing([], on: call.message.topic, to: target, deadline: call.deadline)
+    _ = await hub.messages.result(of: message, on: runtime)
+  }
+
+  /// Returns the error to throw for a message that has failed.
+  func error(for result: CallResult, on topic: String, key: String? = nil) -> NodeError {
+    var error: NodeError =
+      switch result {
+      case .failed(let failure) where failure.reason != .cancelled:
+        NodeError(
+          .sendFailed,
+          value: topic,
+          reason: "\(failure)",
+          members: [failure.member],
+          cause: failure
+        )
+      case .refused(let refusal):
+        hub.endReason(name) ?? NodeError(refusal, topic: topic, name: name)
+      case .notHandled(let reason):
+        NodeError(
+          .notHandled,
+          value: key ?? topic,
+          reason: "the request was not handled: \(reason)"
+        )
+      case .cancelled, .failed, .sent, .answered: hub.endReason(name) ?? .cancelled(name)
+      }
+    error.mayHaveBeenHandled = result.mayHaveBeenHandled
+    return error
+  }
+
+  private func result(of message: consuming Outgoing, for group: PendingCall? = nil) async
+    -> CallResult
+  {
+    guard let handler = HandlerContext.current else {
+      return await hub.messages.result(of: message, for: group, on: runtime)
+    }
+    message.isNested = handler.awaitedJob != nil
+    if let chain = handler.job?.chain {
+      message.context = chain.context(withTrace: message.context)
+    }
+    let isAboutKey = if case .shard = message.target { true } else { false }
+    // A broadcast waits for no other handler.
+    let count = if case .everyone = message.target { 0 } else { 1 }
+    handler.changeCallCount(by: count, isAboutKey: isAboutKey)
+    defer { handler.changeCallCount(by: -count, isAboutKey: isAboutKey) }
+    return await hub.messages.result(of: message, for: group, on: runtime)
   }
 }
 

@@ -1,4 +1,5 @@
 public import GrapevineCore
+import GrapevineRequests
 import GrapevineTransport
 
 /// The node's API for receiving messages and answering questions.
@@ -13,7 +14,9 @@ extension Node {
   ///
   /// - Throws: ``NodeError`` with the code `invalidMessage` if the topic is empty or too long.
   public func messages(_ topic: String) throws(NodeError) -> Messages {
-    Messages(Listener(try makeInbox(for: topic)), topic: topic, router: hub.messages)
+    try check(topic: topic)
+    let inbox = Inbox<Listener.Element>(limit: watcherQueueLimit, byteLimit: watcherQueueByteLimit)
+    return Messages(Listener(inbox), topic: topic, router: hub.messages)
   }
 
   /// Calls `handler` with each message on `topic` from now on, one at a time.
@@ -81,40 +84,34 @@ extension Node {
     _ handler: @escaping @Sendable (ClusterMessage) async throws -> some ClusterMessage.Payload
   ) throws(NodeError) -> WatchToken {
     let limit = runtime.inspectEngine { engine, _ in engine.configuration.messages.answerLimit }
-    let (responder, task) = try startResponder(on: topic, answerLimit: limit) { question in
+    try check(topic: topic)
+    let respond: Responder.Handler = { job in
       do {
-        return .answer(try await handler(question.call.message).payloadBytes)
+        return .answer(try await handler(job.call.message).payloadBytes)
       } catch {
         return .failure(error)
       }
     }
-    return WatchToken { [router = hub.messages, weak responder] in
+    let rules = serverRules(runLimit: limit)
+    let responder = Responder(topic: topic, rules: rules, handler: respond, sender: sender)
+    return WatchToken { [router = hub.messages, task = start(responder), weak responder] in
       if let responder { router.changeReceivers { $0.remove(responder) } }
+      responder?.update { $0.refuseWaiting(now: $1) }
       task.cancel()
     }
   }
 
-  /// Routes the questions on `topic` to `handler`; cancelling the task cancels the running ones.
-  func startResponder(
-    on topic: String,
-    answerLimit: Int,
-    overtime: Duration = .zero,
-    _ handler: @escaping Responder.Handler
-  )
-    throws(NodeError) -> (Responder, Task<Void, Never>)
-  {
-    let inbox: Inbox<IncomingCall> = try makeInbox(for: topic)
-    let responder = Responder(
-      topic: topic,
-      inbox,
-      answerLimit: answerLimit,
-      overtime: overtime,
-      sender: sender
-    )
+  func serverRules(runLimit: Int) -> ServerRules {
+    ServerRules(runLimit: runLimit, queueLimit: (watcherQueueLimit, watcherQueueByteLimit))
+  }
+
+  /// Routes a topic's questions to `responder`; cancelling the task cancels the running ones.
+  @discardableResult
+  func start(_ responder: Responder) -> Task<Void, Never> {
     hub.messages.changeReceivers { $0.add(responder) }
-    let task = Task { await responder.serve(handler) }
+    let task = Task { await responder.serve() }
     hub.messages.addHandler(task, cancelsAtEnd: true)
-    return (responder, task)
+    return task
   }
 
   /// Cancels the handlers of `receive` and `answer`, and waits until they have returned.
@@ -129,12 +126,11 @@ extension Node {
     return metrics
   }
 
-  private func makeInbox<Element>(for topic: String) throws(NodeError) -> Inbox<Element> {
+  private func check(topic: String) throws(NodeError) {
     do {
       try MessageRefusal.check(topic: topic)
     } catch {
       throw NodeError(error, topic: topic, name: name)
     }
-    return Inbox(limit: watcherQueueLimit, byteLimit: watcherQueueByteLimit)
   }
 }

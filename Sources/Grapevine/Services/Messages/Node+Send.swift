@@ -1,4 +1,5 @@
 public import GrapevineCore
+import GrapevineRequests
 import GrapevineTransport
 
 /// The node's API for sending messages: `broadcast`, `send` and `ask`.
@@ -39,12 +40,7 @@ extension Node {
     _ payload: some ClusterMessage.Payload,
     timeout: Duration
   ) async throws(NodeError) {
-    let bytes = payload.payloadBytes
-    let lane = BackpressureQueue.Lane(.broadcast, topic: topic)
-    try await sender.attempt(in: lane, until: MonotonicClock.now() + timeout) {
-      (engine, now) throws(MessageRefusal) in try engine.broadcast(bytes, on: topic, now: now)
-    }
-    hub.messages.recordSent(on: topic)
+    try await sender.send(Outgoing(payload.payloadBytes, on: topic, to: .everyone, timeout, .wait))
   }
 
   /// Sends a message to one member, and returns when a receiver on that member has accepted it.
@@ -67,15 +63,9 @@ extension Node {
     timeout: Duration = .seconds(10),
     whenFull: WhenFull = .wait
   ) async throws(NodeError) {
-    let call = OutgoingCall(
-      kind: .send,
-      topic: topic,
-      payload: payload.payloadBytes,
-      recipients: [member],
-      deadline: MonotonicClock.now() + timeout,
-      whenFull: whenFull
-    )
-    _ = try await sender.response(to: call)
+    var call = Outgoing(payload.payloadBytes, on: topic, to: .member(member), timeout, whenFull)
+    call.kind = .send
+    _ = try await sender.answer(to: call)
   }
 
   /// Asks members a question, which they answer with ``answer(_:_:)-(String,_)``.
@@ -95,24 +85,15 @@ extension Node {
     timeout: Duration = .seconds(10),
     whenFull: WhenFull = .wait
   ) async throws(NodeError) -> Answers {
-    let call = OutgoingCall(
-      kind: .ask,
-      topic: topic,
-      payload: payload.payloadBytes,
-      recipients: recipients.choose(from: runtime.members()),
-      deadline: MonotonicClock.now() + timeout,
-      whenFull: whenFull
-    )
-    let trace = hub.messages.tracer?.startSpan(.ask, on: topic, to: .members(call.recipients))
-    let limit = watcherQueueByteLimit
+    let names = recipients.choose(from: runtime.members())
+    var call = Outgoing(payload.payloadBytes, on: topic, to: .group(names), timeout, whenFull)
+    let (ticket, span) = (hub.messages.makeTicket(), sender.startSpan(for: &call))
+    let pending = PendingCall(ticket: ticket, byteLimit: watcherQueueByteLimit, span: span)
     do {
-      let pending = try await sender.start(call, context: trace?.context ?? []) { id, members in
-        let pending = PendingCall(id: id, members: members, byteLimit: limit, span: trace?.span)
-        return (.group(pending), pending)
-      }
+      try await sender.send(call, for: pending)
       return Answers(pending, router: hub.messages)
     } catch {
-      trace?.span.end(failure: error)
+      span?.end(failure: error)
       throw error
     }
   }
@@ -125,5 +106,18 @@ extension Node {
   /// Returns the live members that lack broadcasts, but have stalled too long to be awaited.
   package func abandonedMembers(on topic: String) -> [MemberID] {
     runtime.withEngine { engine, _ in engine.abandonedMembers(on: topic) }
+  }
+}
+
+extension Outgoing {
+  init(
+    _ payload: [UInt8],
+    on topic: String,
+    to target: Target,
+    _ timeout: Duration,
+    _ whenFull: Node.WhenFull
+  ) {
+    self.init(payload, on: topic, to: target, deadline: MonotonicClock.now() + timeout)
+    waitsForRoom = whenFull == .wait
   }
 }

@@ -13,7 +13,7 @@ extension Node {
     init(_ call: PendingCall, router: MessageRouter) {
       self.call = call
       lifetime = Lifetime {
-        router.cancel(call.id)
+        router.cancel(call)
         call.endSpan()
       }
     }

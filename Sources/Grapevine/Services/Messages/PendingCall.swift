@@ -1,28 +1,30 @@
 import GrapevineCore
+import GrapevineRequests
 import GrapevineTransport
 
 /// Collects the unread answers and the failures of a question to several members.
 final class PendingCall: Sendable {
   private struct State {
-    var waiting: Set<MemberID>
+    var members: [MemberID] = []
+    var waiting: Set<MemberID> = []
     var span: (any CallSpan)?
     var failures: [ClusterMessage.Failure] = []
     /// Whether the last reader was cancelled, so that queued answers may never be read.
     var isInterrupted = false
   }
 
-  let id: CallID
-  /// The recipients, sorted by name.
-  let members: [MemberID]
+  let ticket: Int
   let answers: Inbox<ClusterMessage>
   private let state: Locked<State>
 
-  init(id: CallID, members: [MemberID], byteLimit: Int, span: (any CallSpan)?) {
-    self.id = id
-    self.members = members.sorted()
-    answers = Inbox(limit: members.count, byteLimit: byteLimit)
-    state = Locked(State(waiting: Set(members), span: span))
+  init(ticket: Int, byteLimit: Int, span: (any CallSpan)?) {
+    self.ticket = ticket
+    answers = Inbox(limit: .max, byteLimit: byteLimit)
+    state = Locked(State(span: span))
   }
+
+  /// The recipients, sorted by name.
+  var members: [MemberID] { state.withLock { $0.members }.sorted() }
 
   var unanswered: [ClusterMessage.Failure] {
     let failures = state.withLock { state in
@@ -35,7 +37,9 @@ final class PendingCall: Sendable {
 
   /// Waits for the next answer, or returns nil if the call has ended or the task is cancelled.
   func next() async -> ClusterMessage? {
-    let item = await OpenQuestion.waiting { await answers.next() }
+    HandlerContext.current?.changeCallCount(by: 1)
+    let item = await answers.next()
+    HandlerContext.current?.changeCallCount(by: -1)
     state.withLock { $0.isInterrupted = item == nil && Task.isCancelled }
     if case .element(let answer)? = item { return answer }
     endSpan()
@@ -48,16 +52,20 @@ final class PendingCall: Sendable {
     span?.end(failure: failure)
   }
 
-  /// Records a member's outcome, and returns whether all recipients now have an outcome.
-  func record(_ outcome: Result<ClusterMessage, ClusterMessage.Failure>) -> Bool {
+  /// Records a result, and returns whether it was the last.
+  func record(_ result: CallResult) -> Bool {
     state.withLock { state in
-      switch outcome {
-      case .success(let answer):
+      switch result {
+      case .sent(let members): (state.members, state.waiting) = (members, Set(members))
+      case .refused, .notHandled, .cancelled:
+        answers.finish()
+        return true
+      case .answered(let answer):
         state.waiting.remove(answer.sender)
         if !answers.append(answer, size: answer.payload.count) {
           state.failures.append(ClusterMessage.Failure(answer.sender, .answerDropped))
         }
-      case .failure(let failure):
+      case .failed(let failure):
         state.waiting.remove(failure.member)
         state.failures.append(failure)
       }

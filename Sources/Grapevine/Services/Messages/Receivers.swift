@@ -1,4 +1,5 @@
 import GrapevineCore
+import GrapevineRequests
 
 /// Routes incoming messages to a node's listeners and responders by topic, and queues the
 /// responses.
@@ -7,8 +8,8 @@ struct Receivers {
   private var responders: [NameKey: Responder] = [:]
   /// The listeners with incoming `send` calls that are waiting to be accepted.
   private var backloggedListeners = ObjectList<Listener>()
-  /// The number of questions that are queued or being answered.
-  var questionCount = 0
+  /// Includes the responders that were replaced or removed, until their requests have ended.
+  var runningResponders: ObjectList<Responder> = ObjectList()
   /// Whether the node is leaving, and accepts no more calls.
   var refusesCalls = false
   private(set) var unheardCount = 0
@@ -18,7 +19,9 @@ struct Receivers {
   var responses: [(response: CallResponse, call: IncomingCall)] = []
 
   /// Whether every call that the node has accepted is finished.
-  var isIdle: Bool { questionCount == 0 && listeners.values.joined().allSatisfy(\.isIdle) }
+  var isIdle: Bool { !hasOpenQuestions && listeners.values.joined().allSatisfy(\.isIdle) }
+
+  var hasOpenQuestions: Bool { runningResponders.contains { !$0.read { $0.isIdle } } }
 
   /// The number of accepted `send` messages that haven't been read yet.
   var unreadCount: Int { listeners.values.joined().reduce(0) { $0 + $1.unreadCount } }
@@ -36,7 +39,7 @@ struct Receivers {
     }
     for (topic, responder) in responders {
       queues[topic, default: Queues()].hasResponder = true
-      queues[topic]?.messageCount += responder.inbox.count
+      queues[topic]?.messageCount += responder.read { $0.waitingCount }
     }
     return queues
   }
@@ -58,21 +61,16 @@ struct Receivers {
 // MARK: Incoming messages
 
 extension Receivers {
-  mutating func enqueue(_ call: IncomingCall, nodeIsCalling: Bool) {
+  mutating func enqueue(_ call: IncomingCall, nodeIsCalling: Bool, now: Instant) {
     guard !refusesCalls else { return refuse([call]) }
     guard call.isQuestion else {
       return enqueue(call.message, as: PendingSend(call), nodeIsCalling: nodeIsCalling)
     }
-    guard let inbox = responders[NameKey(name: call.message.topic)]?.inbox else {
+    guard let responder = responders[NameKey(name: call.message.topic)] else {
       unheardCount += 1
       return refuse([call])
     }
-    guard inbox.append(call, size: call.message.payload.count) else {
-      overflowCount += 1
-      return responses.append((.busy, call))
-    }
-    questionCount += 1
-    wake(inbox.readers)
+    if !responder.receive(call, now: now, &self) { overflowCount += 1 }
   }
 
   mutating func enqueue(
@@ -118,22 +116,8 @@ extension Receivers {
     for listener in backloggedListeners { acceptSends(of: listener, nodeIsCalling: true) }
   }
 
-  /// Refuses the questions that no handler has started, and all unaccepted `send` calls.
-  mutating func refuseQueuedCalls() {
+  mutating func refuseQueuedSends() {
     for listener in backloggedListeners { refuse(listener.dropUnacceptedSends()) }
-    for responder in responders.values { refuseQuestions(of: responder) }
-  }
-
-  /// Refuses a question that has waited too long in its responder's queue.
-  mutating func shed(question call: IncomingCall) {
-    questionCount -= 1
-    responses.append((.busy, call))
-  }
-
-  private mutating func refuseQuestions(of responder: Responder) {
-    let calls = responder.inbox.removeAll()
-    questionCount -= calls.count
-    refuse(calls)
   }
 }
 
@@ -158,21 +142,21 @@ extension Receivers {
   /// queue.
   mutating func add(_ responder: Responder) {
     let topic = NameKey(name: responder.topic)
+    runningResponders.append(responder)
     guard let previous = responders.updateValue(responder, forKey: topic) else { return }
-    finish(previous.inbox)
+    wake(previous.finish())
   }
 
   mutating func remove(_ responder: Responder) {
     let topic = NameKey(name: responder.topic)
     if responders[topic] === responder { responders[topic] = nil }
-    refuseQuestions(of: responder)
-    finish(responder.inbox)
+    wake(responder.finish())
   }
 
   /// Ends all receivers; queued messages can still be read.
   mutating func finishAll() {
     for listener in listeners.values.joined() { finish(listener.inbox) }
-    for responder in responders.values { finish(responder.inbox) }
+    for responder in responders.values { wake(responder.finish()) }
     (listeners, responders, backloggedListeners) = ([:], [:], ObjectList())
   }
 }

@@ -1,219 +1,199 @@
 import GrapevineCore
+import GrapevineRequests
 import GrapevineTransport
 
-/// Runs a task for each question on one topic, limits their number, and cancels them at timeouts.
+/// Drives the ``Server`` of one topic: feeds it inputs, and runs a task for each handler.
+///
+/// Inputs run under the mutex, and their effects after it. Only ``serve()`` and the handlers' own
+/// tasks start handlers, which so inherit the task-local values of the task that registered them.
 final class Responder: Sendable {
-  typealias Handler = @Sendable (OpenQuestion) async -> CallResponse
+  typealias Handler = @Sendable (Job) async -> CallResponse
 
-  private struct Run {
-    let task: Task<Void, Never>
-    /// The caller's deadline, and after that the time at which the handler counts as stuck.
-    var dueAt: Instant
-    /// The number of outgoing calls that the handler is waiting for.
-    var waitCount: Int = 0
-    var hasExpired: Bool = false
-
-    var isActive: Bool { waitCount == 0 && !hasExpired }
+  /// A shard from the grant of its lock until its unload.
+  struct Shard {
+    let lock: OwnershipLock
+    let drained: Promise<Void> = Promise()
+    var handler: Handler?
   }
 
-  private struct State {
-    /// The running handlers, without those that nobody waits for any more.
-    var runs: [Int: Run] = [:]
-    var lastNumber: Int = 0
-    /// The number of runs that count toward `answerLimit`.
-    var activeCount: Int = 0
-    /// The number and the total payload size of all handlers that haven't returned.
-    var open: (count: Int, size: Int) = (0, 0)
-    var timerAt: Instant = .never
-    var shedder: LoadShedder = LoadShedder()
-    /// Applies when even `answerLimit` handlers are too many for whatever they wait for.
-    var loadLimit: LoadLimit = LoadLimit()
-    /// Until when `loadLimit` applies, because questions have timed out or were refused.
-    var strainedUntil: Instant = .zero
+  struct State {
+    var server: Server
+    var shards: [Int: Shard] = [:]
+    fileprivate var unstarted: [Job] = []
+    /// The requests that were cancelled before they had a task.
+    fileprivate var skipped: Set<Int> = []
+    fileprivate var tasks: [Int: Task<Void, Never>] = [:]
+    /// The time until which the timer sleeps.
+    fileprivate var wakesAt: Instant = .zero
+    /// Whether no more calls will arrive.
+    fileprivate var isFinished: Bool = false
 
-    /// The load that a new handler finds, or nil if the responder is idle.
-    var load: Int? { open.count < LoadLimit.idleCount ? nil : open.count }
-
-    mutating func change(_ number: Int, _ body: (inout Run?) -> Void) {
-      func change(_ run: inout Run?) -> Int {
-        let wasActive = run?.isActive == true
-        body(&run)
-        return (run?.isActive == true ? 1 : 0) - (wasActive ? 1 : 0)
-      }
-      activeCount += change(&runs[number])
-    }
+    fileprivate var isDone: Bool { isFinished && server.isIdle && unstarted.isEmpty }
   }
-
-  /// How long after its caller's timeout a handler counts as stuck.
-  static let stuckThreshold: Duration = .seconds(1)
-  /// The shortest time between two scans for timeouts.
-  private static let scanInterval: Duration = .milliseconds(10)
 
   let topic: String
-  let inbox: Inbox<IncomingCall>
-  private let answerLimit: Int
-  /// How long a handler may run after its caller's timeout before it is cancelled.
-  private let overtime: Duration
+  /// The handler of plain questions; each shard has its own.
+  private let handler: Handler?
   private let sender: MessageSender
-  private let state: Locked<State> = Locked(State())
-  private let progress: Waiters = Waiters()
+  private let state: Locked<State>
+  private let starter: Waiters = Waiters()
   private let timer: Waiters = Waiters()
 
-  init(
-    topic: String,
-    _ inbox: Inbox<IncomingCall>,
-    answerLimit: Int,
-    overtime: Duration,
-    sender: MessageSender
-  ) {
-    self.overtime = overtime
-    self.topic = topic
-    self.inbox = inbox
-    self.answerLimit = answerLimit
-    self.sender = sender
+  init(topic: String, rules: ServerRules, handler: Handler?, sender: MessageSender) {
+    (self.topic, self.handler, self.sender) = (topic, handler, sender)
+    state = Locked(State(server: Server(rules)))
   }
 }
 
-// MARK: Running handlers
+// MARK: Inputs
 
 extension Responder {
-  /// Answers questions until the inbox ends, and then waits for the handlers that aren't stuck.
-  func serve(_ handler: @escaping Handler) async {
-    let timer = Task { await runTimer() }
-    defer { timer.cancel() }
-    while true {
-      await progress.wait(for: hasCapacity)
-      guard case .element(let call)? = await inbox.next() else { break }
-      if admits(call) {
-        start(call, handler)
-      } else {
-        sender.hub.messages.changeReceivers { $0.shed(question: call) }
-      }
-    }
-    await progress.wait(for: isIdle)
-    for run in state.withLock({ Array($0.runs.values) }) { run.task.cancel() }
-    await Task { await progress.wait(for: isIdle) }.value
-  }
+  func read<Value>(_ body: (inout Server) -> Value) -> Value { state.withLock { body(&$0.server) } }
 
-  private var isIdle: Bool { state.withLock { $0.runs.isEmpty } }
+  func update(_ body: (inout Server, Instant) -> Void) { change { body(&$0.server, $1) } }
 
-  /// Whether another handler may start.
+  /// Takes a call under the engine's lock, and leaves the effects to `receivers`.
   ///
-  /// Handlers that don't count toward `answerLimit` are limited to the capacity of the inbox.
-  private var hasCapacity: Bool {
+  /// - Returns: False if a limit on open requests was reached.
+  func receive(_ call: IncomingCall, now: Instant, _ receivers: inout Receivers) -> Bool {
     state.withLock { state in
-      state.activeCount < answerLimit && state.open.count - state.activeCount < inbox.limit
-        && (state.open.size < inbox.byteLimit || state.open.count < answerLimit)
-    }
-  }
-
-  private func admits(_ call: IncomingCall) -> Bool {
-    let isLast = inbox.count == 0
-    return state.withLock { state in
-      if isLast { state.shedder = LoadShedder() }
-      let now = MonotonicClock.now()
-      guard state.shedder.admits(call, now: now) else { return false }
-      guard now < state.strainedUntil, let load = state.load,
-        !state.loadLimit.admits(load: load, timeout: call.deadline.since(now), now: now)
-      else { return true }
-      state.strainedUntil = call.deadline
-      return false
-    }
-  }
-
-  private func start(_ call: IncomingCall, _ handler: @escaping Handler) {
-    let isEarliest = state.withLock { state in
-      let load = state.load
-      state.lastNumber += 1
-      state.open = (state.open.count + 1, state.open.size + call.message.payload.count)
-      let question = OpenQuestion(call: call, number: state.lastNumber, responder: self)
-      let task = Task { await answer(question, at: load, handler) }
-      state.change(question.number) { $0 = Run(task: task, dueAt: call.deadline) }
-      return exchange(&state.timerAt, with: min(state.timerAt, call.deadline)) > call.deadline
-    }
-    if isEarliest { timer.wake() }
-  }
-
-  private func answer(_ question: OpenQuestion, at load: Int?, _ handler: Handler) async {
-    let (call, start) = (question.call, MonotonicClock.now())
-    if start < call.deadline, !sender.hub.isClosed {
-      let response = await OpenQuestion.$current.withValue(question) {
-        guard let tracer = sender.hub.messages.tracer else { return await handler(question) }
-        return await tracer.trace(call) { await handler(question) }
-      }
-      await sender.respond(response, to: call)
-    }
-    let now = MonotonicClock.now()
-    state.withLock { state in
-      state.open = (state.open.count - 1, state.open.size - call.message.payload.count)
-      state.loadLimit.record(now.since(start), of: call.timeout, load: load, now: now)
-      guard now >= call.deadline else { return }
-      state.shedder.recordTimeout(after: call.timeout)
-      if state.open.count + 1 >= answerLimit {
-        state.strainedUntil = now.advanced(by: call.timeout)
-      }
-    }
-    stopWaiting(for: question.number)
-  }
-
-  /// Forgets a handler, so that it delays neither other questions nor the node's leave.
-  func stopWaiting(for number: Int) {
-    var run: Run?
-    state.withLock { $0.change(number) { run = $0.take() } }
-    if run != nil { sender.hub.messages.changeReceivers { $0.questionCount -= 1 } }
-    progress.wake()
-  }
-
-  func isAwaited(_ number: Int) -> Bool { state.withLock { $0.runs[number]?.hasExpired == false } }
-
-  func cancel(_ number: Int) {
-    guard let run = state.withLock({ $0.runs[number] }) else { return }
-    run.task.cancel()
-    if run.hasExpired { stopWaiting(for: number) }
-  }
-
-  func changeWaitCount(of number: Int, by difference: Int) {
-    state.withLock { $0.change(number) { $0?.waitCount += difference } }
-    progress.wake()
-  }
-}
-
-// MARK: Timeouts
-
-extension Responder {
-  private func runTimer() async {
-    while !Task.isCancelled {
-      let time = state.withLock { $0.timerAt }
-      if case let now = MonotonicClock.now(), now >= time {
-        expire(now: now)
-      } else {
-        await timer.wait(until: time, on: sender.loop) { state.withLock { $0.timerAt < time } }
-      }
-    }
-  }
-
-  private func expire(now: Instant) {
-    let due: [Int: Run] = state.withLock { state in
-      let due = state.runs.filter { $0.value.dueAt <= now }
-      for number in due.keys {
-        state.change(number) { run in
-          run?.hasExpired = true
-          run?.dueAt = now + max(overtime, Self.stuckThreshold)
+      let (wasQuiet, fits) = (state.unstarted.isEmpty, state.server.receive(call, now: now))
+      // An arrival causes no other actions.
+      for action in state.server.takeActions() {
+        if case .start(let job) = action { state.unstarted.append(job) }
+        if case .refuse(let call, let response) = action {
+          receivers.responses.append((response, call))
         }
       }
-      state.timerAt = max(state.runs.values.map(\.dueAt).min() ?? .never, now + Self.scanInterval)
-      return due
+      if wasQuiet, !state.unstarted.isEmpty { receivers.wake(starter) }
+      if Self.takeTimerChange(&state) { receivers.wake(timer) }
+      return fits
     }
-    for (number, run) in due {
-      if run.hasExpired || overtime == .zero { run.task.cancel() }
-      if run.hasExpired { stopWaiting(for: number) }
-    }
-    progress.wake()
-    for run in due.values where run.hasExpired { recordStuckHandler() }
   }
 
-  private func recordStuckHandler() {
-    let count = state.withLock { $0.open.count - $0.runs.count }
+  /// Lets ``serve()`` return once the open requests have ended; wake the result after unlocking.
+  func finish() -> Waiters {
+    state.withLock { $0.isFinished = true }
+    return starter
+  }
+
+  func change(startsHandlers: Bool = false, _ body: (inout State, Instant) -> Void) {
+    var effects: [() -> Void] = []
+    let (wakesStarter, wakesTimer, isIdle) = state.withLock { state in
+      body(&state, MonotonicClock.now())
+      for action in state.server.takeActions() {
+        if let effect = prepare(action, &state) { effects.append(effect) }
+      }
+      if startsHandlers { startHandlers(&state) }
+      let wakesStarter = !state.unstarted.isEmpty || state.isDone
+      return (wakesStarter, Self.takeTimerChange(&state), state.server.isIdle)
+    }
+    for effect in effects { effect() }
+    if wakesStarter { starter.wake() }
+    if wakesTimer { timer.wake() }
+    if isIdle { sender.hub.messages.progress.wake() }
+  }
+
+  private static func takeTimerChange(_ state: inout State) -> Bool {
+    guard state.server.nextDeadline < state.wakesAt else { return false }
+    state.wakesAt = .zero
+    return true
+  }
+}
+
+// MARK: Tasks
+
+extension Responder {
+  /// Answers questions until no more arrive, and then waits for the handlers that aren't stuck.
+  ///
+  /// Cancelling the task cancels the handlers.
+  func serve() async {
+    let timer = Task { await runTimer() }
+    defer { timer.cancel() }
+    await runStarter()
+    sender.hub.messages.changeReceivers { $0.remove(self) }
+    update { $0.stop(now: $1) }
+    await Task { await runStarter() }.value
+    sender.hub.messages.changeReceivers { $0.runningResponders.remove(self) }
+  }
+
+  private func runStarter() async {
+    while !Task.isCancelled {
+      let isDone = state.withLock { state in
+        startHandlers(&state)
+        return state.isDone
+      }
+      guard !isDone else { return }
+      await starter.wait { state.withLock { !$0.unstarted.isEmpty || $0.isDone } }
+    }
+  }
+
+  private func runTimer() async {
+    while !Task.isCancelled {
+      var deadline = Instant.never
+      change { state, now in
+        state.server.advance(to: now)
+        deadline = state.server.nextDeadline
+        state.wakesAt = deadline
+      }
+      await timer.wait(until: deadline, on: sender.loop) {
+        state.withLock { $0.wakesAt < deadline }
+      }
+    }
+  }
+
+  private func startHandlers(_ state: inout State) {
+    for job in state.unstarted {
+      let isSkipped = !state.skipped.isEmpty && state.skipped.remove(job.number) != nil
+      let handler =
+        isSkipped ? nil : handler ?? job.request.flatMap { state.shards[$0.shard]?.handler }
+      state.tasks[job.number] = Task { await answer(job, with: handler) }
+    }
+    state.unstarted.removeAll(keepingCapacity: true)
+  }
+
+  private func answer(_ job: Job, with handler: Handler?) async {
+    let start = MonotonicClock.now()
+    var response = CallResponse.noListener
+    if let handler, start < job.call.deadline, !Task.isCancelled, !sender.hub.isClosed {
+      response = await HandlerContext.$current.withValue(HandlerContext(.answer(job), of: self)) {
+        guard let tracer = sender.hub.messages.tracer else { return await handler(job) }
+        return await tracer.trace(job.call) { await handler(job) }
+      }
+    }
+    let (end, hasThrown) = (MonotonicClock.now(), response.errorText != nil)
+    if hasThrown, !sender.hub.isClosed { sender.hub.failures.record(response, to: job.call) }
+    if end < job.call.deadline { await sender.respond(response, to: job.call) }
+    change(startsHandlers: true) { state, now in
+      state.tasks[job.number] = nil
+      state.server.handleEnd(of: job.number, time: end.since(start), hasThrown: hasThrown, now: now)
+    }
+  }
+}
+
+// MARK: Actions
+
+extension Responder {
+  /// Applies an action to the state, and returns what remains to be done after unlocking.
+  private func prepare(_ action: ServerAction, _ state: inout State) -> (() -> Void)? {
+    switch action {
+    case .start(let job): state.unstarted.append(job)
+    case .cancel(let number):
+      if let task = state.tasks[number] { return task.cancel }
+      state.skipped.insert(number)
+    case .refuse(let call, let response):
+      return { [sender] in
+        sender.hub.messages.changeReceivers { $0.responses.append((response, call)) }
+      }
+    case .unload(let shard):
+      return { [drained = state.shards[shard]?.drained] in drained?.fulfill(()) }
+    case .reload(let shard): return { [lock = state.shards[shard]?.lock] in lock?.renew() }
+    case .reportStuck(let count): return { self.recordStuckHandler(among: count) }
+    }
+    return nil
+  }
+
+  private func recordStuckHandler(among count: Int) {
     sender.hub.failures.record(
       \.stuckHandlers,
       of: topic,

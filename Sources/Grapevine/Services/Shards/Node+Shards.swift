@@ -1,5 +1,6 @@
 import GrapevineCore
 import GrapevineHandOver
+import GrapevineRequests
 import GrapevineSharding
 import GrapevineTransport
 
@@ -24,7 +25,7 @@ extension Node {
   ///     this node tries again later.
   ///   - answer: Handles a request. Requests run concurrently, even for one key. A request is
   ///     cancelled when it has outlasted its caller's timeout by `drain`, when the shard's lock
-  ///     ends, or when it delays a move for too long. The shard is then loaded again.
+  ///     ends, or when it delays a move for too long. If it then throws, the shard is loaded again.
   ///   - unload: Called after a shard's last request. In a planned move, the node still holds the
   ///     lock. A node that was closed doesn't call it.
   /// - Throws: An error from etcd, or `CancellationError`. Also ``NodeError`` with one of these
@@ -44,7 +45,36 @@ extension Node {
     answer: @escaping @Sendable @concurrent (Shard, _ key: String, Request) async throws -> Answer,
     unload: @escaping @Sendable @concurrent (Shard) async -> Void = { _ in }
   ) async throws {
+    try await serve(
+      question,
+      handling: RequestHandling(),
+      majorityOf: majorityOf,
+      drain: drain,
+      store: store,
+      load: load,
+      answer: answer,
+      unload: unload
+    )
+  }
+
+  /// Answers `question` for the shards that this node holds, with a limit or an order of requests.
+  ///
+  /// In all else, it works like ``serve(_:majorityOf:drain:store:load:answer:unload:)``.
+  ///
+  /// - Throws: The errors of that call, and ``NodeError`` with the code `invalidChange` if the
+  ///   limit is below 1.
+  public func serve<Request, Answer, Shard: Sendable>(
+    _ question: ShardedQuestion<Request, Answer>,
+    handling: RequestHandling<Request>,
+    majorityOf: Int? = nil,
+    drain: Duration = .seconds(10),
+    store: (any LockStore)? = nil,
+    load: @escaping @Sendable @concurrent (OwnershipLock) async throws -> Shard,
+    answer: @escaping @Sendable @concurrent (Shard, _ key: String, Request) async throws -> Answer,
+    unload: @escaping @Sendable @concurrent (Shard) async -> Void = { _ in }
+  ) async throws {
     try question.validate()
+    try handling.validate()
     try Self.check(drain: drain)
     let shards = (0..<question.shardCount).map(question.shardName)
     var rules = try RingRules(prefix: question.name, sharing: shards, majorityOf: majorityOf)
@@ -63,17 +93,15 @@ extension Node {
           + "stop all its servers before you change the number"
       )
     }
-    try await ring.run { ring in
-      try await ShardServer(
-        question: question,
-        node: self,
-        ring: ring,
-        drain: drain,
-        load: load,
-        answer: answer,
-        unload: unload
-      ).run(shards: shards)
-    }
+    let program = ShardServer.Program(
+      question: question,
+      handling: handling,
+      drain: drain,
+      load: load,
+      answer: answer,
+      unload: unload
+    )
+    try await ring.run { try await ShardServer(program, node: self, ring: $0).run(shards: shards) }
   }
 
   /// Asks the member that holds `key`, and returns its answer.
@@ -106,23 +134,10 @@ extension Node {
       )
     }
     let body = try question.base.request.encode(request, for: question.name)
-    let shard = question.shard(of: key)
-    let answer = try await sender.traced(.ask, on: question.name, to: .shard(shard)) {
-      context throws(NodeError) in
-      try await ShardCall(
-        node: self,
-        topic: question.name,
-        shard: shard,
-        request: ShardRequest(
-          shardCount: question.shardCount,
-          key: key,
-          depth: ShardRequest.nextDepth,
-          body: body
-        ),
-        deadline: MonotonicClock.now() + timeout,
-        traceContext: context
-      ).run()
-    }
-    return try decode(answer, answering: question.base)
+    let (count, depth) = (question.shardCount, HandlerContext.current?.nextDepth ?? 0)
+    let request = ShardRequest(shardCount: count, key: key, depth: depth, body: body[...])
+    let target = Outgoing.Target.shard(request.shard, among: count)
+    let call = Outgoing(request.bytes, on: question.name, to: target, timeout, .wait)
+    return try decode(await sender.answer(to: call, key: key), answering: question.base)
   }
 }

@@ -1,84 +1,119 @@
 import GrapevineCore
 import GrapevineHandOver
+import GrapevineRequests
 import GrapevineTransport
 
-/// Keeps the shards that this node holds loaded, and passes each request to its shard.
-struct ShardServer<Request: Sendable, Answer: Sendable, Shard: Sendable>: Sendable {
-  private typealias Loaded = (shard: Shard, gate: ShardGate)
+/// Runs a sharded service's `load`, `answer` and `unload`, and tells its ``Server`` of each step.
+final class ShardServer<Request: Sendable, Answer: Sendable, Shard: Sendable>: Sendable {
+  /// The arguments of `serve`.
+  struct Program {
+    let question: ShardedQuestion<Request, Answer>
+    let handling: RequestHandling<Request>
+    let drain: Duration
+    let load: @Sendable @concurrent (OwnershipLock) async throws -> Shard
+    let answer: @Sendable @concurrent (Shard, String, Request) async throws -> Answer
+    let unload: @Sendable @concurrent (Shard) async -> Void
+  }
 
-  /// The shortest and the longest time between two attempts to load a shard.
-  private static var retryDelays: ClosedRange<Duration> { .milliseconds(100) ... .seconds(5) }
+  private let program: Program
+  private let node: Node
+  private let ring: LockRing
+  private let responder: Responder
+  private let decoder: ReportingDecoder<Request>
 
-  let question: ShardedQuestion<Request, Answer>
-  let node: Node
-  let ring: LockRing
-  let drain: Duration
-  let load: @Sendable @concurrent (OwnershipLock) async throws -> Shard
-  let answer: @Sendable @concurrent (Shard, String, Request) async throws -> Answer
-  let unload: @Sendable @concurrent (Shard) async -> Void
-  private let loaded: Locked<[LockTicket: Loaded]> = Locked([:])
-  /// The shards whose last load failed; a `load` that renews its lock must back off too.
-  private let failures: Locked<[String: (reason: String, delay: Duration)]> = Locked([:])
+  init(_ program: Program, node: Node, ring: LockRing) {
+    (self.program, self.node, self.ring) = (program, node, ring)
+    var rules = node.serverRules(runLimit: program.handling.concurrencyLimit ?? .max)
+    rules.shardCount = program.question.shardCount
+    rules.ordersKeys = program.handling.ordersKeys
+    rules.overtime = max(TimeAmount(program.drain), Server.stuckThreshold)
+    responder = Responder(topic: ring.prefix, rules: rules, handler: nil, sender: node.sender)
+    decoder = ReportingDecoder(program.question.base.request, hub: node.hub)
+  }
 
   func run(shards: [String]) async throws {
-    let limit = node.watcherQueueLimit
-    let shares = Locked(RequestShares(limit: limit, byteLimit: node.watcherQueueByteLimit))
-    let (responder, _) = try node.startResponder(
-      on: question.name,
-      answerLimit: limit,
-      overtime: max(drain, Responder.stuckThreshold)
-    ) {
-      await respond(to: $0, shares)
-    }
+    node.start(responder)
     defer { node.hub.messages.changeReceivers { $0.remove(responder) } }
-    try await ring.serve(shards, hold)
+    try await ring.serve(shards, onGrant: follow, hold)
   }
 }
 
 // MARK: Shards
 
 extension ShardServer {
-  private func hold(_ lock: OwnershipLock) async {
+  private func number(of lock: OwnershipLock) -> Int {
+    Int(Substring(lock.key.utf8.dropFirst(ring.prefix.utf8.count + 1))) ?? 0
+  }
+
+  /// Accepts a shard's requests from the grant of its lock to its end.
+  @Sendable private func follow(_ lock: OwnershipLock) {
+    let number = number(of: lock)
+    responder.change { state, _ in
+      state.shards[number] = Responder.Shard(lock: lock)
+      state.server.handleGrant(ofShard: number)
+    }
+    Task {
+      await lock.waitUntilLost()
+      responder.change { state, now in
+        guard state.shards[number]?.lock === lock else { return }
+        state.server.handleLockEnd(ofShard: number, now: now)
+      }
+    }
+  }
+
+  @Sendable private func hold(_ lock: OwnershipLock) async {
+    let number = number(of: lock)
     guard let shard = await loadUntilCancelled(lock) else { return }
-    let gate = ShardGate(lock)
-    loaded.withLock { $0[lock.ticket] = (shard, gate) }
-    lock.changes.wake()
+    responder.change { state, now in
+      state.shards[number]?.handler = { [self] in await handle($0, with: shard, under: lock) }
+      state.server.handleLoaded(shard: number, now: now)
+    }
     lock.reportLoaded()
     await lock.waitUntilLost()
     await Task {
-      await gate.close(drain: drain, on: node.loop)
+      var drained: Promise<Void>?
+      let (period, stopsAt) = (TimeAmount(program.drain), ring.handOverDeadline)
+      responder.change { state, now in
+        drained = state.shards[number]?.drained
+        state.server.drain(shard: number, within: min(period, stopsAt.since(now)), now: now)
+        state.server.advance(to: now)
+      }
+      await drained?.value {}
       // Closing a node stands for a crash, which gives no chance to save.
       guard !node.hub.isClosed else { return }
-      await ShardGate.$unloading.withValue(gate) { await unload(shard) }
+      let context = HandlerContext(.unload(shard: number), of: responder)
+      await HandlerContext.$current.withValue(context) { await program.unload(shard) }
     }.value
     // Release the shard after unlocking, since its deinitializer can take any time.
-    withExtendedLifetime(shard) { loaded.withLock { $0[lock.ticket] = nil } }
+    withExtendedLifetime(shard) {
+      responder.change { state, _ in state.shards[number]?.handler = nil }
+    }
   }
 
   private func loadUntilCancelled(_ lock: OwnershipLock) async -> Shard? {
+    let number = number(of: lock)
     while lock.isInUse, !Task.isCancelled {
-      let delay = failures.withLock { $0[lock.key]?.delay }
       do {
-        if let delay { await node.loop.sleep(for: delay) }
+        let delay = responder.read { $0.loadDelay(ofShard: number) }
+        if delay > .zero { await node.loop.sleep(for: Duration(delay)) }
         try Task.checkCancellation()
-        let shard = try await load(lock)
-        failures.withLock { $0[lock.key] = nil }
-        return shard
+        return try await program.load(lock)
       } catch {
         guard lock.isInUse || lock.isRenewing else { break }
-        let next = delay.map { min($0 * 2, Self.retryDelays.upperBound) }
-        failures.withLock { $0[lock.key] = ("\(error)", next ?? Self.retryDelays.lowerBound) }
+        let reason = "\(error)"
+        responder.read { $0.setLoadFailure(reason, ofShard: number) }
         node.hub.failures.record(
           \.failedLoads,
-          of: question.name,
+          of: ring.prefix,
           .warning,
           "a shard failed to load: this node keeps trying",
-          ["shard": lock.key, "reason": "\(error)"]
+          ["shard": lock.key, "reason": reason]
         )
         lock.reportFailedLoad()
       }
     }
-    if !lock.isRenewing { failures.withLock { $0[lock.key] = nil } }
+    // A `load` that renews its lock must back off too.
+    if !lock.isRenewing { responder.read { $0.setLoadFailure(nil, ofShard: number) } }
     return nil
   }
 }
@@ -86,98 +121,40 @@ extension ShardServer {
 // MARK: Requests
 
 extension ShardServer {
-  private func respond(to open: OpenQuestion, _ shares: Locked<RequestShares>) async -> CallResponse
+  private func handle(_ job: Job, with shard: Shard, under lock: OwnershipLock) async
+    -> CallResponse
   {
-    let message = open.call.message
-    guard let request = ShardRequest(message.payload) else {
-      return .failure(NodeError(.invalidMessage, value: question.name, reason: "ask with a key"))
-    }
-    guard request.shardCount == question.shardCount else {
-      return refusal("it has \(question.shardCount) shards, and the caller \(request.shardCount)")
-    }
     // Otherwise a key could be in two shards.
-    guard ring.usesPlacement else { return refusal("the servers differ in their number of shards") }
-    let shard = NameKey(name: question.shard(of: request.key))
-    guard let lock = ring.heldLock(of: shard.name) else { return .noListener }
-    let ticket = shares.withLock {
-      $0.admit(request, shard: shard, timeout: open.call.timeout, now: open.call.receivedAt)
+    guard ring.usesPlacement else {
+      return ShardReply.refusal("the servers differ in their number of shards").response
     }
-    guard let ticket else { return .busy }
-    defer { shares.withLock { $0.release(ticket) } }
+    guard let encoded = job.request, lock.isHeld else { return .noListener }
+    let request: Request
     do {
-      let decoder = ReportingDecoder(question.base.request, hub: node.hub)
-      let body = try decoder.decode(request.body, of: question.name, from: message.sender)
-      return await ShardRequest.$currentDepth.withValue(request.depth) {
-        await handle(body, in: request.lane, open, under: lock) { start, end in
-          shares.withLock {
-            $0.record(end.since(start), of: open.call.timeout, for: ticket, now: end)
-          }
-        }
-      }
+      request = try decoder.decode(
+        Array(encoded.body),
+        of: ring.prefix,
+        from: job.call.message.sender
+      )
     } catch {
-      return refusal("the request does not decode: \(error)")
+      return ShardReply.refusal("the request does not decode: \(error)").response
     }
-  }
-
-  private func handle(
-    _ request: Request,
-    in lane: ShardRequest.Lane,
-    _ open: OpenQuestion,
-    under lock: OwnershipLock,
-    recordTime: (_ start: Instant, _ end: Instant) -> Void
-  ) async -> CallResponse {
-    if lane.depth == .max, loaded.withLock({ $0[lock.ticket] })?.gate.isUnloadAsking == true {
-      return refusal("\(lock.key) is being unloaded, and may be waiting for this request")
-    }
-    guard let (shard, gate) = await waitForAdmission(of: open, in: lane, under: lock) else {
-      guard lock.isHeld else { return .noListener }
-      guard lock.isInUse else { return refusal("\(lock.key) is still moving") }
-      let failure = failures.withLock { $0[lock.key].map { "failed to load: \($0.reason)" } }
-      return refusal("\(lock.key) \(failure ?? "is still loading")")
-    }
-    let start = MonotonicClock.now()
+    let onlyWaits = program.handling.onlyWaits(request)
+    if onlyWaits { responder.update { $0.markOnlyWaiting(job, now: $1) } }
     let response: CallResponse
     do {
-      let answer = try await answer(shard, lane.key.name, request)
-      let bytes = try question.base.answer.encode(answer, for: question.name)
-      response = .answer(ShardReply.answer(bytes).bytes)
+      let answer = try await program.answer(shard, encoded.key, request)
+      let bytes = try program.question.base.answer.encode(answer, for: ring.prefix)
+      response = ShardReply.answer(bytes).response
     } catch {
+      // The end of a wait is no failure, and nobody gets this response.
+      guard !onlyWaits || MonotonicClock.now() < job.call.deadline else { return .accepted }
       response = .failure(error)
     }
-    if Task.isCancelled {
-      // The handler may have changed the storage, but not the memory.
-      gate.markOutdated(lane.key)
-      lock.renew()
-    } else {
-      recordTime(start, MonotonicClock.now())
-    }
-    guard gate.end(open) else {
+    guard lock.isHeld, responder.read({ $0.isInShard(job.number) }) else {
       let reason = "the lock or its drain period ended during the request"
       return .failure(NodeError(.lockNotHeld, value: lock.key, reason: reason))
     }
     return response
-  }
-
-  private func waitForAdmission(
-    of open: OpenQuestion,
-    in lane: ShardRequest.Lane,
-    under lock: OwnershipLock
-  ) async -> Loaded? {
-    var admission: Loaded?
-    func tryToEnter() -> Bool {
-      guard admission == nil, lock.isHeld else { return true }
-      admission = loaded.withLock { $0[lock.ticket] }.flatMap {
-        $0.gate.admit(open, in: lane) ? $0 : nil
-      }
-      return admission != nil
-    }
-    // Give up early, so that the caller still learns that its request wasn't handled.
-    let deadline = open.call.deadline - open.call.deadline.since(MonotonicClock.now()).eighth
-    await lock.changes.wait(for: tryToEnter(), until: deadline, on: node.loop)
-    return admission
-  }
-
-  private func refusal(_ reason: String) -> CallResponse {
-    .answer(ShardReply.refusal(reason).bytes)
   }
 }

@@ -1,5 +1,6 @@
 import GrapevineCore
 import GrapevineHandOver
+import GrapevineRequests
 import GrapevineSharding
 
 /// A question about a key, which the member that holds the key's shard answers.

@@ -31,11 +31,12 @@ package struct IncomingCall: Sendable, Hashable {
 package struct CallResponse: Sendable {
   let kind: CallMessage.Kind
   var payload: [UInt8] = []
+  /// Whether the responding node reports this refusal as overload.
+  package var isOverload: Bool = false
 
   /// The maximum size of an error description, in bytes.
   static var detailSizeLimit: Int { 512 }
 
-  package var isBusy: Bool { kind == .busy }
   /// The description of the handler's error, if it has failed.
   package var errorText: String? {
     kind == .handlerFailed ? String(decoding: payload, as: UTF8.self) : nil
@@ -43,7 +44,7 @@ package struct CallResponse: Sendable {
 
   package static var accepted: CallResponse { CallResponse(kind: .done) }
   package static var noListener: CallResponse { CallResponse(kind: .noListener) }
-  package static var busy: CallResponse { CallResponse(kind: .busy) }
+  package static var busy: CallResponse { CallResponse(kind: .busy, isOverload: true) }
 
   package static func answer(_ payload: [UInt8]) -> CallResponse {
     payload.count <= ClusterMessage.payloadSizeLimit

@@ -74,15 +74,13 @@ import Testing
       $0.gossip.interval = .seconds(60)
       $0.gossip.messages.callLimit = 2
     }
-    let (stream, lane) = (
-      try b.messages("t"), BackpressureQueue.Lane(.call, topic: "t", recipients: ["b"])
-    )
+    let stream = try b.messages("t")
     try c.receive("t") { _ in }
     var tasks: [Task<Void, any Error>] = []
     for number in 0..<20 {
       tasks.append(Task { try await a.send("t", "\(number)", to: "b", timeout: endless) })
       try await eventually("it waits") {
-        a.messageMetrics.callsOut + a.hub.messages.backpressure.count(in: lane) == number + 1
+        a.messageMetrics.callsOut + a.hub.messages.waitingCount == number + 1
       }
     }
     #expect(a.messageMetrics.refusals < 5)

@@ -139,7 +139,7 @@ import Testing
   @Test func `A key with more requests than any limit delays no other key`() async throws {
     let configure: @Sendable (inout Node.Configuration) -> Void = {
       tolerateStalls(&$0)
-      ($0.watcherQueueLimit, $0.gossip.messages.callLimit) = (600, 4)
+      ($0.watcherQueueLimit, $0.gossip.messages.callLimit) = (30, 4)
     }
     try await withTestCluster(size: 1, configure: configure) { cluster in
       let (holder, other) = try await start(cluster)
@@ -148,7 +148,7 @@ import Testing
       #expect(try await ask(other, "quick") == holder.name && latch.arrivals == 15)
       latch.open()
       for task in slow { #expect(try await task.value == holder.name) }
-      #expect(latch.arrivals == 100 && other.messageMetrics.callsOut == 101)
+      #expect(latch.arrivals == 100)
     }
   }
 
@@ -247,32 +247,9 @@ import Testing
     }
   }
 
-  @Test func `Requests, replies and the choice of a shard keep their format`() {
-    let request = ShardRequest(shardCount: 258, key: "é", depth: 3, body: [7])
-    #expect(
-      request.bytes == [2, 1, 2, 0, 3, 0xC3, 0xA9, 7] && ShardRequest(request.bytes) == request
-    )
-    for size in 0..<7 { #expect(ShardRequest(Array(request.bytes[..<size])) == nil) }
-    #expect(ShardRequest([1, 0, 1, 0, 0, 0xFF]) == nil)
-    #expect(
-      [[0, 7], [1, 65], [2], []].map(ShardReply.init) == [.answer([7]), .refusal("A"), nil, nil]
-    )
+  @Test func `The choice of a shard keeps its format`() {
     // The XXH64 of no bytes is 0xEF46DB3751D8E999.
     #expect(single.base.sharded(into: 4_096).shard(of: "") == "who-\(0x999)")
-  }
-
-  @Test func `A key or a shard gets only its share, and large requests count as several`() {
-    var shares = RequestShares(limit: 100, byteLimit: 1_000)
-    func fill(_ shard: String, keyCount: Int, size: Int) -> Int {
-      (0..<100).count { number in
-        let (key, body) = ("\(shard)\(number % keyCount)", [UInt8](repeating: 0, count: size))
-        let request = ShardRequest(shardCount: 3, key: key, depth: 0, body: body)
-        return shares.admit(request, shard: NameKey(name: shard), timeout: .max, now: .zero) != nil
-      }
-    }
-    #expect(fill("a", keyCount: 1, size: 0) == 5)
-    #expect(fill("b", keyCount: 100, size: 0) == 48)
-    #expect(fill("c", keyCount: 100, size: 40) == 5)
   }
 
   @Test func `A request can ask its own key while the shard waits to move`() async throws {

@@ -168,7 +168,8 @@ extension Courier {
     _ start: WireReader,
     _ node: inout LocalNode
   ) {
-    guard Int(head.hops) < max(2, node.configuration.pushHopLimit),
+    guard head.arc != Arc(lower: node.key, upper: node.key),
+      Int(head.hops) < max(2, node.configuration.pushHopLimit),
       start.end <= node.configuration.maximumPacketSize
     else { return }
     let branches = node.branches(after: head)

@@ -1,0 +1,46 @@
+/// What a program knows about the requests of its sharded service.
+///
+/// ```swift
+/// let handling = RequestHandling<String>(concurrencyLimit: 20, ordersKeys: true)
+/// ```
+///
+/// Pass it to ``Node/serve(_:handling:majorityOf:drain:store:load:answer:unload:)``.
+public struct RequestHandling<Request: Sendable>: Sendable {
+  /// The most requests that a server runs at once, such as the size of its connection pool.
+  ///
+  /// The others wait in the node's queue, which drops them when they expire. A handler doesn't
+  /// count while it waits for a `send` or an `ask`, or if it ``onlyWaits``. Nil means no limit.
+  public var concurrencyLimit: Int?
+
+  /// Whether a key's requests run one at a time, in the order of their arrival.
+  ///
+  /// A handler can still ask its own key, also through other keys. That request runs while the
+  /// handler waits for it.
+  public var ordersKeys: Bool
+
+  /// Returns whether a request's handler changes nothing and only waits, as a long poll does.
+  ///
+  /// Such a handler is cancelled at its caller's timeout, and its shard stays loaded. It doesn't
+  /// hold up its key's later requests.
+  public var onlyWaits: @Sendable (Request) -> Bool
+
+  /// Creates the settings; each is off by default.
+  public init(
+    concurrencyLimit: Int? = nil,
+    ordersKeys: Bool = false,
+    onlyWaits: @escaping @Sendable (Request) -> Bool = { _ in false }
+  ) {
+    self.concurrencyLimit = concurrencyLimit
+    self.ordersKeys = ordersKeys
+    self.onlyWaits = onlyWaits
+  }
+
+  func validate() throws(NodeError) {
+    guard let concurrencyLimit, concurrencyLimit < 1 else { return }
+    throw NodeError(
+      .invalidChange,
+      value: "concurrencyLimit: \(concurrencyLimit)",
+      reason: "pass at least 1, or nil for no limit"
+    )
+  }
+}

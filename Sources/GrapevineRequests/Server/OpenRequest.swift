@@ -1,0 +1,54 @@
+import GrapevineCore
+
+/// A request that a server has accepted, until it is refused or its handler has returned.
+struct OpenRequest: Sendable {
+  enum Stage: Sendable {
+    /// The request is on its way from one stage to the next.
+    case moving
+    case awaitingShard, awaitingTurn, awaitingRoom
+    case running
+  }
+
+  let job: Job
+  var stage: Stage = .moving
+  var startedAt: Instant = .zero
+  /// The number of handlers that were working when this one started.
+  var concurrency: Int = 0
+  /// The number of outgoing calls that the handler is waiting for.
+  var callCount: Int = 0
+  var onlyWaits: Bool = false
+  /// Whether a move of its shard must wait for the handler.
+  var isInShard: Bool = false
+  var hasTimedOut: Bool = false
+  var isCancelled: Bool = false
+  /// Whether the node no longer waits for the handler.
+  var isAbandoned: Bool = false
+
+  /// Whether the handler counts toward the limit on handlers.
+  var isWorking: Bool {
+    stage == .running && callCount == 0 && !onlyWaits && !isCancelled && !isAbandoned
+  }
+
+  func run(until now: Instant) -> PoolLimit.Run {
+    PoolLimit.Run(concurrency: concurrency, time: now.since(startedAt), timeout: job.call.timeout)
+  }
+}
+
+/// Running counts of a server's requests.
+struct RequestCounts: Sendable {
+  private(set) var waiting: (count: Int, size: Int) = (0, 0)
+  private(set) var running: (count: Int, size: Int) = (0, 0)
+  private(set) var working: Int = 0
+  private(set) var abandoned: Int = 0
+
+  mutating func add(_ request: borrowing OpenRequest, _ factor: Int) {
+    let size = factor * request.job.call.message.payload.count
+    if request.stage == .running {
+      running = (running.count + factor, running.size + size)
+    } else {
+      waiting = (waiting.count + factor, waiting.size + size)
+    }
+    if request.isWorking { working += factor }
+    if request.isAbandoned { abandoned += factor }
+  }
+}

@@ -1,0 +1,79 @@
+import GrapevineCore
+
+/// Limits the handlers once they time out in a queue of their own, such as a connection pool's.
+///
+/// Such a queue leaves three facts, in this order. Handlers were quick. More handlers were slow.
+/// Many more now time out, one after the other. Long polls, stuck keys and a stalled database all
+/// lack one of them.
+struct PoolLimit: Sendable {
+  struct Run {
+    /// The number of other handlers that were working at the start.
+    let concurrency: Int
+    let time: TimeAmount
+    let timeout: TimeAmount
+
+    var isQuick: Bool { time <= timeout.half }
+
+    /// The number of handlers that a queue would pass in two fifths of the timeout.
+    var fittingCount: UInt64 { timeout / 5 * 2 * (concurrency + 1) / max(time, .nanoseconds(1)) }
+  }
+
+  /// The most handlers that should work at once, or nil without overload.
+  private(set) var limit: Int?
+  /// The concurrency of the latest quick handler.
+  private var quickConcurrency: Int?
+  private var hasSlowedDown: Bool = false
+  /// The number of timeouts since a handler last returned in time.
+  private var timeoutCount: Int = 0
+  private var helpsUntil: Instant = .zero
+  private var isNeededUntil: Instant = .zero
+
+  /// A handler that takes less has answered from memory, and says nothing about a queue.
+  static var memoryTime: TimeAmount { .milliseconds(1) }
+  /// How many timeouts in a row begin the limit.
+  private static var timeoutThreshold: Int { 4 }
+
+  /// When the limit ends, unless calls go on failing and handlers are quick under it.
+  var endsAt: Instant { limit == nil ? .never : min(helpsUntil, isNeededUntil) }
+
+  /// Records a handler that has returned by itself, in time or not.
+  mutating func recordReturn(_ run: Run, now: Instant) {
+    if run.time < run.timeout {
+      timeoutCount = 0
+      if run.isQuick { quickConcurrency = run.concurrency }
+      hasSlowedDown = run.concurrency > quickConcurrency ?? .max
+    }
+    if Mutation.serviceShedsSlowCalls.isEnabled, !run.isQuick { begin(1, after: run, now: now) }
+    guard let limit else { return }
+    // The handlers from before the limit must leave the queue before any can be quick.
+    if run.isQuick || run.concurrency > limit {
+      helpsUntil = max(helpsUntil, now.advanced(by: 4 * run.timeout))
+    }
+    adjust(limit, to: run)
+  }
+
+  mutating func recordTimeout(_ run: Run, now: Instant) {
+    // A handler that had little time left proves nothing.
+    guard !run.isQuick else { return }
+    if let limit { return adjust(limit, to: run) }
+    guard hasSlowedDown, let quickConcurrency, run.concurrency > quickConcurrency * 3 / 2 + 1
+    else { return }
+    timeoutCount += 1
+    if timeoutCount >= Self.timeoutThreshold { begin(quickConcurrency + 1, after: run, now: now) }
+  }
+
+  mutating func recordRefusal(timeout: TimeAmount, now: Instant) {
+    isNeededUntil = max(isNeededUntil, now.advanced(by: 2 * timeout))
+  }
+
+  private mutating func begin(_ limit: Int, after run: Run, now: Instant) {
+    self.limit = limit
+    helpsUntil = now.advanced(by: 4 * run.timeout)
+    recordRefusal(timeout: run.timeout, now: now)
+  }
+
+  private mutating func adjust(_ limit: Int, to run: Run) {
+    if run.isQuick, run.fittingCount > limit { self.limit = limit + 1 }
+    if !run.isQuick, run.fittingCount < limit { self.limit = max(1, limit - 1) }
+  }
+}

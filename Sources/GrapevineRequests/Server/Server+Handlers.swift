@@ -1,0 +1,121 @@
+package import GrapevineCore
+
+// MARK: Inputs from handlers
+
+extension Server {
+  /// How long after its caller's timeout a handler counts as stuck, at the least.
+  package static var stuckThreshold: TimeAmount { .seconds(1) }
+
+  /// Ends a request; `time` is how long the handler's own code took, without waits for a thread.
+  package mutating func handleEnd(of number: Int, time: TimeAmount, hasThrown: Bool, now: Instant) {
+    withInput(now) { server in
+      guard let request = server.requests[number] else { return }
+      let now = server.now
+      if now >= request.job.call.deadline { server.recordTimeout(of: request) }
+      if request.isWorking, time >= PoolLimit.memoryTime {
+        server.pool.recordReturn(request.run(until: now), now: now)
+        if request.hasTimedOut { server.lastLateRun = request.startedAt..<now }
+      }
+      server.remove(request.job)
+      // The handler may have changed the storage, but not the memory.
+      server.leaveShard(request, isHalfDone: request.isCancelled && hasThrown)
+    }
+  }
+
+  /// Counts the calls that a handler waits for; meanwhile, others may work in its place.
+  package mutating func changeCallCount(of number: Int, by difference: Int, now: Instant) {
+    withInput(now) { $0.change(number) { $0.callCount += difference } }
+  }
+
+  /// Records that a handler changes nothing, and only waits.
+  package mutating func markOnlyWaiting(_ job: Job, now: Instant) {
+    withInput(now) { server in
+      server.change(job.number) { $0.onlyWaits = true }
+      server.endTurn(job)
+      if let request = server.requests[job.number] { server.checkHandler(request) }
+    }
+  }
+
+  /// Lets a handler run on without being awaited or cancelled.
+  package mutating func abandon(_ number: Int, now: Instant) {
+    withInput(now) { $0.change(number) { $0.isAbandoned = true } }
+  }
+
+  /// Returns whether the caller still waits for a handler's answer.
+  package func isAwaited(_ number: Int) -> Bool {
+    requests[number].map { !$0.hasTimedOut && !$0.isAbandoned } ?? false
+  }
+}
+
+// MARK: Starting and cancelling
+
+extension Server {
+  mutating func start(_ job: Job) {
+    change(job.number) { [now, working = counts.working] in
+      ($0.stage, $0.startedAt, $0.concurrency) = (.running, now, working)
+      $0.isInShard = job.request != nil
+    }
+    var deadline = job.call.deadline
+    if let request = job.request, let end = gates[request.shard].move?.deadline {
+      gates[request.shard].move?.add(request, since: now, 1, now: now)
+      deadline = min(deadline, end)
+    }
+    deadlines.set(deadline, for: job.number)
+    actions.append(.start(job))
+  }
+
+  mutating func cancel(_ number: Int) {
+    guard let request = requests[number], !request.isCancelled, !request.isAbandoned else { return }
+    change(number) { $0.isCancelled = true }
+    actions.append(.cancel(number))
+  }
+
+  /// Applies a handler's deadlines that have passed, and schedules the next one.
+  mutating func checkHandler(_ request: OpenRequest) {
+    let (number, deadline) = (request.job.number, request.job.call.deadline)
+    let evictedAt = evictionTime(of: request)
+    if now >= deadline {
+      recordTimeout(of: request)
+      if rules.overtime == .zero || request.onlyWaits { cancel(number) }
+    }
+    if now >= evictedAt {
+      cancel(number)
+      leaveShard(request, isHalfDone: true)
+    }
+    let stuckAt = stuckTime(of: requests[number] ?? request)
+    if now >= stuckAt {
+      cancel(number)
+      change(number) { $0.isAbandoned = true }
+      actions.append(.reportStuck(count: counts.abandoned))
+    }
+    deadlines.set([deadline, evictedAt, stuckAt].filter { $0 > now }.min() ?? .never, for: number)
+  }
+
+  private mutating func recordTimeout(of request: OpenRequest) {
+    guard !request.hasTimedOut else { return }
+    change(request.job.number) { $0.hasTimedOut = true }
+    guard !request.onlyWaits else { return }
+    recordTimeout(of: request.job, in: .awaitingTurn)
+    recordTimeout(of: request.job, in: .awaitingRoom)
+    if request.isWorking { pool.recordTimeout(request.run(until: now), now: now) }
+  }
+
+  private func stuckTime(of request: OpenRequest) -> Instant {
+    guard !request.isAbandoned else { return .never }
+    var start = request.job.call.deadline
+    guard !request.isCancelled else { return start.advanced(by: Self.stuckThreshold) }
+    let overtime = max(rules.overtime, Self.stuckThreshold)
+    // While handlers of its age still return, this one is only waiting its turn behind them.
+    if let run = lastLateRun, run.lowerBound < request.startedAt.advanced(by: overtime) {
+      start = max(start, run.upperBound)
+    }
+    return start.advanced(by: overtime)
+  }
+
+  /// Returns when a move of the handler's shard stops waiting for it.
+  private func evictionTime(of request: OpenRequest) -> Instant {
+    guard request.isInShard, let move = request.job.request.flatMap({ gates[$0.shard].move })
+    else { return .never }
+    return min(move.deadline, request.job.call.deadline.advanced(by: Self.stuckThreshold))
+  }
+}

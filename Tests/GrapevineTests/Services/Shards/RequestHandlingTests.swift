@@ -1,0 +1,107 @@
+import Grapevine
+import GrapevineTesting
+import GrapevineTransport
+import TestNodes
+import TestSupport
+import Testing
+
+@Suite(.inTurn, .timeLimit(.minutes(5))) struct RequestHandlingTests {
+  @TaskLocal private static var tenant: Int = 0
+  private let service: ShardedQuestion<Int, Int> = ClusterQuestion("count").sharded(into: 4)
+
+  @Test(arguments: [false, true])
+  func `Requests don't overlap with ordered keys, or under a limit of one`(orders: Bool)
+    async throws
+  {
+    let handling = RequestHandling<Int>(concurrencyLimit: orders ? nil : 1, ordersKeys: orders)
+    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+      cluster.run { node in
+        try await node.serve(service, handling: handling) { _ in
+          Locked(0)
+        } answer: { count, _, _ in
+          let next = count.withLock { $0 } + 1
+          try await Task.sleep(for: .milliseconds(2))
+          count.withLock { $0 = next }
+          return next
+        }
+      }
+      let node = cluster.nodes[0]
+      let calls = (1...20).map { _ in
+        Task { try await node.ask(service, 0, key: "k", timeout: testTimeout) }
+      }
+      var answers: Set<Int> = []
+      for call in calls { answers.insert(try await call.value) }
+      #expect(answers == Set(1...20))
+    }
+  }
+
+  @Test func `An ordered key can ask itself through another key and another member`() async throws {
+    let relay = ClusterQuestion<Int, Int>("relay")
+    try await withTestCluster(size: 2, configure: tolerateStalls) { cluster in
+      let (server, other) = (cluster.nodes[0], cluster.nodes[1])
+      try other.answer(relay) { count, _ in
+        try await other.ask(service, count, key: "\(count % 2)", timeout: testTimeout)
+      }
+      cluster.run { node in
+        guard node === server else { return }
+        try await node.serve(service, handling: .init(concurrencyLimit: 1, ordersKeys: true)) { _ in
+        } answer: { _, _, count in
+          count == 0
+            ? 0 : try await node.ask(relay, count - 1, to: other.name, timeout: testTimeout) + 1
+        }
+      }
+      #expect(try await server.ask(relay, 5, to: other.name, timeout: testTimeout) == 5)
+    }
+  }
+
+  @Test func `A poll that times out is cancelled quietly, and its shard stays loaded`() async throws
+  {
+    let endCount = Locked(0)
+    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+      cluster.run { node in
+        try await node.serve(service, handling: .init(onlyWaits: { $0 > 0 }), drain: .seconds(600))
+        {
+          Int($0.epoch)
+        } answer: { epoch, _, seconds in
+          defer { endCount.withLock { $0 += seconds } }
+          try await Task.sleep(for: .seconds(seconds))
+          return epoch
+        }
+      }
+      let node = cluster.nodes[0]
+      let epoch = try await node.ask(service, 0, key: "k", timeout: testTimeout)
+      while endCount.withLock({ $0 }) == 0 {
+        _ = try? await node.ask(service, 3_600, key: "k", timeout: .milliseconds(100))
+      }
+      #expect(try await node.ask(service, 0, key: "k", timeout: testTimeout) == epoch)
+      #expect(node.metrics.failures?.failedHandlers == 0)
+    }
+  }
+
+  @Test func `Handlers see the task-local values of the call that registered them`() async throws {
+    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+      cluster.run { node in
+        try await Self.$tenant.withValue(7) {
+          try await node.serve(service, load: { _ in }, answer: { _, _, _ in Self.tenant })
+        }
+      }
+      let tenant = try await cluster.nodes[0].ask(service, 0, key: "k", timeout: testTimeout)
+      #expect(tenant == 7)
+    }
+  }
+
+  @Test func `A limit below one is refused`() async throws {
+    try await withTestCluster(size: 1) { cluster in
+      let handling = RequestHandling<Int>(concurrencyLimit: 0)
+      let error = await #expect(throws: NodeError.self) {
+        try await cluster.nodes[0].serve(
+          service,
+          handling: handling,
+          load: { _ in },
+          answer: { $2 }
+        )
+      }
+      #expect(error?.code == .invalidChange && error?.value == "concurrencyLimit: 0")
+    }
+  }
+}
