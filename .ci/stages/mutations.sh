@@ -54,6 +54,9 @@ declare -A promises=(
   [majority-forgets-early]=exclusion [majority-trusts-down]=exclusion
   [majority-keeps-claim]=exclusion [majority-skips-stop]=exclusion [majority-never-probes]=progress
   [message-waits-for-slowest]=delay [message-ignores-congestion]=traffic
+  [service-sheds-slow-calls]=harmlessness [service-never-sheds]=capacity [service-repeats-calls]=once
+  [service-denies-timeouts]=honesty [service-outlasts-unload]=unload [service-skips-drain]=moves
+  [service-ignores-turns]=order
 )
 # Random faults rarely give the order of events that shows these, so each has a directed test. The
 # other rules of leases without a promise above have theirs in LeaseTests too.
@@ -76,6 +79,8 @@ notice() {
     tests_notice "$mutation" LeaseTests
   elif [[ $mutation == message-* ]]; then
     trials_notice "$mutation" 30 simulate-messages
+  elif [[ $mutation == service-* ]]; then
+    trials_notice "$mutation" 200 survey-services
   else
     seeds_notice "$mutation"
   fi

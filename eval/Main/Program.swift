@@ -34,7 +34,7 @@ enum Program {
 
   private static func run(_ options: Options) throws -> CInt {
     if options.scenario == .simulate { return try Simulate.run(options) }
-    if [.simulateMessages, .simulateLocks, .survey].contains(options.scenario) {
+    if [.simulateMessages, .simulateLocks, .survey, .surveyServices].contains(options.scenario) {
       TrapReport.install()
     }
     if options.scenario == .bench { try Bench.validate(options) }
@@ -68,6 +68,7 @@ enum Program {
     case .simulateMessages: try SimulateMessages.run(measurement)
     case .simulateLocks: try SimulateLocks.run(measurement)
     case .survey: try Survey(measurement.options).run(measurement.progress)
+    case .surveyServices: try ServiceSurvey.run(measurement)
     case .zones: try Zones.run(measurement)
     case .bench: try Bench.run(measurement)
     case .processes: try Processes.run(measurement)

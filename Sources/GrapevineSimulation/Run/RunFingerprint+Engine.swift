@@ -12,6 +12,12 @@ extension RunFingerprint {
       absorb(MemberKey(id).rawValue)
     } else if case .message(.broadcast(let message)) = event {
       absorb(message.payload)
+    } else if case .message(.call(let call)) = event {
+      absorb(call.id)
+      absorb(call.deadline.nanoseconds)
+    } else if case .message(.outcome(let id, .success(let answer))) = event {
+      absorb(id)
+      absorb(answer.payload)
     } else {
       absorb(Array(String(describing: event).utf8))
     }

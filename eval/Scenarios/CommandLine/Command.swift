@@ -144,7 +144,7 @@ extension Options {
     if printsTrace, seeds > 1 {
       throw UsageError("--trace works for one seed only: leave out --seeds")
     }
-    if printsTrace, scenario == .simulateLocks, runs > 1 {
+    if printsTrace, [.simulateLocks, .surveyServices].contains(scenario), runs > 1 {
       throw UsageError("--trace works for one seed only: add --runs 1")
     }
     guard scenario != .simulate else { return }

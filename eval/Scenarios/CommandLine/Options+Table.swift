@@ -267,11 +267,11 @@ extension Options {
     .accepts("a name from --list-faults") {
       $0.mutation = try Mutation(rawValue: $1.text()).validated()
     }
-    .only(for: [.simulate, .simulateLocks, .simulateMessages]),
+    .only(for: [.simulate, .simulateLocks, .simulateMessages, .surveyServices]),
     Row("--list-faults", "Lists the faults that can be injected, and runs nothing.")
       .flag(\.listsFaults).only(for: [.simulate]),
     Row("--trace", "Prints each event on its own line, for one seed.").flag(\.printsTrace)
-      .only(for: [.simulate, .simulateLocks]),
+      .only(for: [.simulate, .simulateLocks, .surveyServices]),
     Row("--majority", "Runs rings with majority locks, which no partition excuses.")
       .flag(\.usesMajority).only(for: [.simulateLocks]),
   ]

@@ -150,6 +150,13 @@ extension Scenario {
     With --majority, clocks also drift, single links fail, and \
     members are replaced behind cuts. Each failure prints the command that repeats it.
     """,
+    .surveyServices: """
+    Simulates one random service for each seed, starting at --seed. Services differ in their \
+    handlers, timeouts, pools, loads, bursts, database trouble and rollouts. Each runs twice: as \
+    in production, and with all protection off. A service is healthy if it fails no request \
+    without the protection. It must then fail none with it. docs/internals/requests.md states \
+    the other checks. Each failure prints the command that repeats it.
+    """,
     .ring: """
     Runs real nodes in one process, which serve the keys of one lock ring; up to 4,096 keys are \
     shared evenly. All start, then one joins, then one leaves. A step lasts until the last work \

@@ -6,6 +6,7 @@ package enum Scenario: String, Sendable, CaseIterable {
   case exits, peers, survey, zones
   case simulateMessages = "simulate-messages"
   case simulateLocks = "simulate-locks"
+  case surveyServices = "survey-services"
 
   /// Looks up a scenario by its name or alias.
   package init?(name: String) {
@@ -55,6 +56,7 @@ package enum Scenario: String, Sendable, CaseIterable {
     case .messages: ("time until all real nodes have a broadcast", 64, nil)
     case .simulateMessages: ("messages under crashes, restarts, partitions and loss", 24, 100)
     case .simulateLocks: ("lock rings under all faults, with five promises checked", 6, 100)
+    case .surveyServices: ("random services, with and without overload protection", 4, 100)
     }
   }
 
@@ -62,7 +64,7 @@ package enum Scenario: String, Sendable, CaseIterable {
   static let fixed = [Scenario.bench, .handover]
 
   /// The scenarios that derive the number of nodes from the random seed.
-  static let seededTrials = [Scenario.locks, .simulateMessages, .simulateLocks]
+  static let seededTrials = [Scenario.locks, .simulateMessages, .simulateLocks, .surveyServices]
 
   /// The scenarios that accept `--writers`, and run a ``Workload``.
   static let withWorkload: [Scenario] = [.propagate, .detect, .load]

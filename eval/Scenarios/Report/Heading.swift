@@ -37,6 +37,7 @@ extension Evaluation {
       return ["2 to \(nodes)", "simulated", "\(duration) each", "loss up to 20 %", extent, seed]
     case .simulateMessages: return ["2 to \(nodes)", "simulated", "loss up to 25 %", extent, seed]
     case .survey: return ["3 to \(nodes)", "simulated", "loss up to 2 %", extent, seed]
+    case .surveyServices: return ["1 to \(options.nodes) servers", "simulated", extent, seed]
     case .simulateLocks:
       let workers = options.usesMajority ? "majorities of 2 to 5" : "2 to \(options.nodes) workers"
       return [workers, "simulated", "loss up to 20 %", extent, seed]

@@ -64,7 +64,7 @@ extension HandOverTrial {
       }
       for worker in workers where worker.isInRing && isRunning(worker.node) {
         compete(worker.node, releaseOdds: tenure)
-        if random.chance(1, outOf: 20) { worker.drift(for: randomDuration(1_000...7_000)) }
+        if random.chance(1, outOf: 20) { worker.drift(for: randomDuration(1_000...7_000), &random) }
       }
       try run(for: Self.tick)
     }

@@ -243,7 +243,23 @@ extension HandOverTrial {
 
 // MARK: Work
 
-extension HandOverTrial {
+extension HandOverTrial: WorkerHost {
+  var givesUpLoads: Bool { true }
+
+  func startWork(under ticket: LockTicket, on worker: SimulatedWorker) {
+    checks.workStarted(on: ticket.lock, by: worker)
+    if rules.loadsKeys { worker.load(ticket) }
+  }
+
+  func cancelWork(under ticket: LockTicket, on worker: SimulatedWorker) {
+    checks.workCancelled(on: ticket.lock, by: worker)
+    worker.finish(ticket, after: randomStopTime())
+  }
+
+  func observe(_ action: HandOverAction, of worker: SimulatedWorker) {
+    if case .reportOverrun = action { report.overruns += 1 }
+  }
+
   func randomStepTime() -> Duration { .microseconds(20 + random.below(2_000)) }
 
   /// Returns how long cancelled work takes to stop, or nil if it gets stuck.

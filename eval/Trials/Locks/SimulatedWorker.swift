@@ -31,7 +31,7 @@ final class SimulatedWorker {
   }
 
   let node: Int
-  private unowned let trial: HandOverTrial
+  private unowned let trial: any WorkerHost
   private var handOver: HandOver?
   private var acquisitions: [LockID: LockTicket] = [:]
   private(set) var work: [Work] = []
@@ -57,13 +57,13 @@ final class SimulatedWorker {
   private var storageFreeAt: Instant = .zero
   private var driftEndsAt: Instant = .zero
 
-  init(node: Int, in trial: HandOverTrial) {
+  init(node: Int, in trial: any WorkerHost) {
     self.node = node
     self.trial = trial
   }
 
   private var simulation: Simulation { trial.simulation }
-  private var now: Instant { simulation.clockReading(of: node) }
+  var now: Instant { simulation.clockReading(of: node) }
   var snapshot: RingSnapshot {
     simulation.read(node) { $0.snapshot(of: HandOverTrial.scope, now: $1) }
   }
@@ -79,9 +79,11 @@ final class SimulatedWorker {
 extension SimulatedWorker {
   func enterRing(serves: Bool = true) {
     let configuration = simulation.configuration(of: node)
+    var timing = HandOverTiming(drain: trial.drain, configuration)
+    if !trial.givesUpLoads { timing.loadLimit = nil }
     var handOver = HandOver(
       rules: trial.rules,
-      timing: HandOverTiming(drain: trial.drain, configuration),
+      timing: timing,
       valueSizeLimit: configuration.valueSizeLimit,
       readyAt: .never,
       now: now
@@ -131,15 +133,22 @@ extension SimulatedWorker {
   }
 
   /// Makes the clock run 6.9% fast or slow for `time`, and then equally long the other way.
-  func drift(for time: Duration) {
+  func drift(for time: Duration, _ random: inout Xoshiro256) {
     guard simulation.now > driftEndsAt else { return }
     driftEndsAt = simulation.now + time * 2
-    let rate: Int64 = trial.random.chance(1, outOf: 2) ? 69_000 : -69_000
+    let rate: Int64 = random.chance(1, outOf: 2) ? 69_000 : -69_000
     for (step, drift) in [rate, -rate, 0].enumerated() {
       simulation.schedule(at: simulation.now + time * step) { [self] in
         if !hasExited { $0.setDrift(node, partsPerMillion: drift) }
       }
     }
+  }
+
+  /// Passes the hand-over an input from within a step.
+  func update(_ body: (inout HandOver, Instant) -> Void) {
+    guard var current = handOver.take() else { return }
+    body(&current, now)
+    handOver = current
   }
 
   /// Finishes all stuck work.
@@ -195,6 +204,7 @@ extension SimulatedWorker {
     while isInRing {
       if let action = handOver?.nextAction() {
         perform(action)
+        trial.observe(action, of: self)
       } else if needsPeerUpdate {
         needsPeerUpdate = false
         let snapshot = snapshot
@@ -237,8 +247,7 @@ extension SimulatedWorker {
     case .grant(let ticket, _, let epoch):
       guard handOver?.beginWork(ticket) == true else { return }
       work.append(Work(ticket: ticket, epoch: epoch))
-      trial.checks.workStarted(on: ticket.lock, by: self)
-      if trial.rules.loadsKeys { load(ticket) }
+      trial.startWork(under: ticket, on: self)
     case .reportStuckLoad: break
     case .drain(let ticket): cancelWork(ticket)
     case .release(let ticket, _, _):
@@ -254,14 +263,13 @@ extension SimulatedWorker {
       for index in work.indices where work[index].ticket == ticket {
         work[index].isOverrunReported = true
       }
-      trial.report.overruns += 1
     case .announce(let value):
       simulation.mutate(node) { $0.announce(value, in: HandOverTrial.scope, now: $1) }
       needsPeerUpdate = true
     }
   }
 
-  private func load(_ ticket: LockTicket, isRetry: Bool = false) {
+  func load(_ ticket: LockTicket, isRetry: Bool = false) {
     var time: Duration = isRetry ? .milliseconds(500) : trial.randomStepTime()
     if case .slow(let length) = storage {
       storageFreeAt = max(storageFreeAt, simulation.now) + length
@@ -294,8 +302,13 @@ extension SimulatedWorker {
       work[index].cancelledAt == nil
     else { return }
     work[index].cancelledAt = simulation.now
-    trial.checks.workCancelled(on: ticket.lock, by: self)
-    guard let time = trial.randomStopTime() else { return work[index].isStuck = true }
+    trial.cancelWork(under: ticket, on: self)
+  }
+
+  /// Ends cancelled work after `time`; with nil, the work is stuck.
+  func finish(_ ticket: LockTicket, after time: Duration?) {
+    guard let index = work.firstIndex(where: { $0.ticket == ticket }) else { return }
+    guard let time else { return work[index].isStuck = true }
     // Ticket numbers restart when the worker re-enters the ring, so ignore a stale ticket.
     schedule(after: time) { [self, entryCount] in
       if self.entryCount == entryCount { finish(ticket) }

@@ -1,0 +1,77 @@
+import GrapevineCore
+import GrapevineTrials
+import TestSupport
+import Testing
+
+/// Runs the services that look most like overload or like a hanging load.
+@Suite(.computing) struct ServiceTrialTests {
+  private func run(_ adjust: (inout OrdinaryService) -> Void) throws -> ServiceTrial.Report {
+    var service = OrdinaryService(plain: 1)
+    adjust(&service)
+    return try ServiceTrial(service).run()
+  }
+
+  @Test func `long polls beside writes fail no request`() throws {
+    let report = try run {
+      ($0.serverCount, $0.mix.poll, $0.queryTime) = (1, 33, .milliseconds(200))
+    }
+    #expect(report.failureCount == 0 && report.requestCount > 600)
+  }
+
+  @Test(.slow) func `a thousand long polls can wait for one key`() throws {
+    #expect(try run { ($0.rate, $0.mix.poll, $0.hotKeyPercent) = (60, 90, 100) }.failureCount == 0)
+  }
+
+  @Test(.slow) func `polls that time out delay no other request, and reload no shard`() throws {
+    let report = try run { ($0.mix.poll, $0.pollTime, $0.declaresPolls) = (50, .seconds(90), true) }
+    #expect(report.failureCount > 100 && report.reloadCount == 0)
+    #expect(report.longestWait < .milliseconds(100))
+  }
+
+  @Test(.slow) func `a burst that fits its timeout loses nothing in a pool`() throws {
+    let report = try run { ($0.serverCount, $0.poolSize, $0.trouble) = (1, 2, .burst(900)) }
+    #expect(report.failureCount == 0 && report.longestWait > .seconds(8))
+  }
+
+  @Test(.slow) func `a burst beyond a key's share follows as answers make room`() throws {
+    let report = try run {
+      ($0.hotKeyPercent, $0.poolSize, $0.trouble) = (100, 50, .burst(20_000))
+    }
+    #expect(report.failureCount == 0)
+  }
+
+  @Test func `a large shard is loaded once`() throws {
+    let report = try run { ($0.rate, $0.largeLoadTime) = (1, .seconds(22)) }
+    #expect(report.loadCount == 16 && report.startupTime < .seconds(26))
+  }
+
+  @Test(.slow, arguments: [(299, 16), (310, 17)])
+  func `a load without a faster rival gets five minutes`(seconds: UInt64, loads: Int) throws {
+    let report = try run { ($0.serverCount, $0.largeLoadTime) = (1, .seconds(seconds)) }
+    #expect(report.loadCount == loads)
+  }
+
+  @Test(.slow) func `all servers keep their shares through a stall of the database`() throws {
+    let report = try run {
+      ($0.shardCount, $0.trouble) = (24, .stalledDatabase(length: .seconds(50)))
+    }
+    #expect(report.shares == [8, 8, 8])
+  }
+
+  @Test(.slow, arguments: [false, true])
+  func `shards move no faster than they load`(usesMajority: Bool) throws {
+    let report = try run {
+      ($0.shardCount, $0.loadTime, $0.loaderCount) = (300, .milliseconds(250), 2)
+      ($0.rate, $0.hasRollout, $0.usesMajority) = (100, true, usesMajority)
+    }
+    #expect(report.failureCount == 0 && report.longestWait < .seconds(3))
+  }
+
+  @Test(.slow) func `short timeouts get their share of an overloaded server with a limit`() throws {
+    let report = try run {
+      ($0.serverCount, $0.poolSize, $0.concurrencyLimit) = (1, 1, 1)
+      ($0.trouble, $0.impatientPercent) = (.overload, 50)
+    }
+    #expect(report.impatientAnswerCount * 100 > 40 * (report.requestCount - report.failureCount))
+  }
+}

@@ -1,0 +1,192 @@
+import GrapevineCore
+import GrapevineHandOver
+import GrapevineRequests
+import GrapevineSimulation
+
+/// A simulated process of a service, which drives a ``Server`` and plays the program's handlers.
+final class SimulatedServer {
+  private struct HandlerError: Error {}
+
+  private struct Run {
+    let job: Job
+    let index: Int
+    let startedAt: Instant
+    /// The ticket of the call that the handler waits for.
+    var ticket: Int?
+  }
+
+  let worker: SimulatedWorker
+  let caller: SimulatedCaller
+  private unowned let trial: ServiceTrial
+  private var server: Server
+  private var pool: SimulatedPool
+  private var loaders: SimulatedPool
+  private var runs: [Int: Run] = [:]
+  /// For each key of an ordered service, the handlers that run and the last to have started.
+  private var turns: [Int: (running: [Int], lastNumber: Int)] = [:]
+  /// The locks whose work runs, by shard.
+  private var tickets: [Int: LockTicket] = [:]
+  private(set) var loadedShards: Set<Int> = []
+  private var wakesAt: Instant = .never
+
+  init(node: Int, rules: ServerRules, in trial: ServiceTrial) {
+    self.trial = trial
+    worker = SimulatedWorker(node: node, in: trial)
+    caller = SimulatedCaller(worker, in: trial)
+    server = Server(rules)
+    pool = SimulatedPool(size: trial.service.poolSize)
+    loaders = SimulatedPool(size: trial.service.loaderCount)
+  }
+
+  var isIdle: Bool { server.isIdle }
+
+  func handle(_ event: EngineEvent) {
+    worker.handle(event)
+    switch event {
+    case .message(.call(let call)):
+      worker.schedule(after: .zero) { [self] in update { $0.receive(call, now: $1) } }
+    case .message(let event): worker.schedule(after: .zero) { [caller] in caller.handle(event) }
+    case .member, .peerChanged: caller.handleMemberChange()
+    default: break
+    }
+  }
+
+  private func update(_ body: (inout Server, Instant) -> Void) {
+    body(&server, worker.now)
+    for action in server.takeActions() { perform(action) }
+    guard case let deadline = server.nextDeadline, deadline < wakesAt else { return }
+    wakesAt = deadline
+    worker.schedule(after: Duration(deadline.since(worker.now))) { [self] in
+      guard wakesAt == deadline else { return }
+      wakesAt = .never
+      update { $0.advance(to: $1) }
+    }
+  }
+
+  private func perform(_ action: ServerAction) {
+    switch action {
+    case .start(let job): start(job)
+    case .cancel(let number):
+      leaveTurn(number)
+      if let ticket = runs[number]?.ticket { caller.cancel(ticket) }
+      worker.schedule(after: .zero) { [self] in end(number, succeeds: false) }
+    case .refuse(let call, let response): caller.respond(response, to: call)
+    case .unload(let shard):
+      loadedShards.remove(shard)
+      if let ticket = tickets[shard] { worker.finish(ticket, after: .milliseconds(20)) }
+    case .reload(let shard):
+      trial.report.reloadCount += 1
+      if let ticket = tickets[shard] { worker.update { $0.drain(ticket, now: $1) } }
+    case .reportStuck: break
+    }
+  }
+
+  private func schedule(at time: Instant, _ step: @escaping () -> Void) {
+    worker.schedule(after: Duration(time.since(trial.simulation.now)), step)
+  }
+}
+
+// MARK: Shards
+
+extension SimulatedServer {
+  func load(_ shard: Int, under ticket: LockTicket) {
+    tickets[shard] = ticket
+    trial.report.loadCount += 1
+    update { server, _ in server.handleGrant(ofShard: shard) }
+    let time = (shard == 0 ? trial.service.largeLoadTime : nil) ?? trial.service.loadTime
+    schedule(at: loaders.end(ofQuery: time, in: trial)) { [self] in
+      guard worker.work.contains(where: { $0.ticket == ticket && $0.cancelledAt == nil }) else {
+        return
+      }
+      loadedShards.insert(shard)
+      update { $0.handleLoaded(shard: shard, now: $1) }
+      worker.update { $0.handleLoaded(ticket, now: $1) }
+    }
+  }
+
+  func drain(_ shard: Int, under ticket: LockTicket) {
+    guard loadedShards.contains(shard) else { return worker.finish(ticket, after: .zero) }
+    update { $0.drain(shard: shard, within: ServiceTrial.drainPeriod, now: $1) }
+  }
+
+  func endLock(of shard: Int, _ ticket: LockTicket) {
+    if tickets[shard] == ticket { update { $0.handleLockEnd(ofShard: shard, now: $1) } }
+  }
+}
+
+// MARK: Handlers
+
+extension SimulatedServer {
+  private func start(_ job: Job) {
+    let body = job.request?.body ?? job.call.message.payload[...]
+    guard let index = Int(String(decoding: body, as: UTF8.self)) else { return }
+    runs[job.number] = Run(job: job, index: index, startedAt: worker.now)
+    trial.recordRun(of: index, at: worker.node)
+    if let shard = job.request?.shard, !loadedShards.contains(shard) {
+      trial.fail(.unload, worker.node, "runs request \(index), but shard \(shard) isn't loaded")
+    }
+    enterTurn(job, index)
+    worker.schedule(after: .microseconds(20)) { [self] in
+      if runs[job.number] != nil { work(on: job, trial.requests[index].work) }
+    }
+  }
+
+  private func work(on job: Job, _ work: PlannedRequest.Work) {
+    var doneAt = trial.simulation.now
+    switch work {
+    case .memory: break
+    case .error: return end(job.number, succeeds: false)
+    case .query(let time): doneAt = pool.end(ofQuery: time, in: trial)
+    case .report(let time): doneAt = doneAt.advanced(by: time)
+    case .poll(let time):
+      doneAt = doneAt.advanced(by: time)
+      guard trial.service.declaresPolls else { break }
+      leaveTurn(job.number)
+      update { $0.markOnlyWaiting(job, now: $1) }
+    case .nested(let inner):
+      update { $0.changeCallCount(of: job.number, by: 1, now: $1) }
+      let ticket = caller.ask(inner, within: job) { [unowned self] result in
+        update { $0.changeCallCount(of: job.number, by: -1, now: $1) }
+        end(job.number, succeeds: result.isAnswer)
+      }
+      runs[job.number]?.ticket = ticket
+      return
+    }
+    schedule(at: doneAt) { [self] in end(job.number, succeeds: true) }
+  }
+
+  private func end(_ number: Int, succeeds: Bool) {
+    leaveTurn(number)
+    guard let run = runs.removeValue(forKey: number) else { return }
+    let isValid = succeeds && (run.job.request == nil || server.isInShard(number))
+    if worker.now < run.job.call.deadline {
+      let response = isValid ? ShardReply.answer([]).response : .failure(HandlerError())
+      caller.respond(response, to: run.job.call)
+    }
+    update {
+      $0.handleEnd(of: number, time: $1.since(run.startedAt), hasThrown: !succeeds, now: $1)
+    }
+  }
+
+  private func enterTurn(_ job: Job, _ index: Int) {
+    guard trial.service.ordersKeys, case let plan = trial.requests[index] else { return }
+    var turn = turns[plan.key] ?? ([], 0)
+    if let other = turn.running.first(where: { !trial.request($0, leadsTo: index) }) {
+      trial.fail(.order, worker.node, "runs request \(index) beside request \(other)")
+    }
+    if plan.offset != nil, exchange(&turn.lastNumber, with: job.number) > job.number {
+      trial.fail(.order, worker.node, "runs request \(index) after a later arrival")
+    }
+    turn.running.append(index)
+    turns[plan.key] = turn
+  }
+
+  private func leaveTurn(_ number: Int) {
+    guard let index = runs[number]?.index else { return }
+    turns[trial.requests[index].key]?.running.removeAll { $0 == index }
+  }
+}
+
+extension CallResult {
+  var isAnswer: Bool { if case .answered = self { true } else { false } }
+}
