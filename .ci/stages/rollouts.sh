@@ -11,6 +11,7 @@ build_cart_service() {
 
 needs_lab
 needs haproxy haproxy
+needs /usr/include/sqlite3.h libsqlite3-dev
 once build_cart_service
 in_real_time
 

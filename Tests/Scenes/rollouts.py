@@ -5,8 +5,8 @@
 
 import collections
 import http.client
-import json
 import pathlib
+import sqlite3
 import sys
 import threading
 import time
@@ -84,4 +84,6 @@ for client in clients:
     client.join()
 print(f"{updates} rolling updates: {counts.total()} requests, {len(failures)} failed or wrong")
 assert not failures, failures[:10]
-assert json.loads((lab.folder / "report").read_text())["counts"] == {"servers": 3}
+saved = dict(sqlite3.connect(lab.folder / "carts.sqlite").execute("SELECT name, count FROM counts"))
+assert saved == {**counts, "servers": 3}
+assert "\ngrapevine_work_failures_total" in request(8081, "GET", "/metrics")[1]

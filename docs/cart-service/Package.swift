@@ -5,6 +5,7 @@ let package = Package(
   name: "CartService",
   dependencies: [
     .package(name: "Grapevine", path: "../..", traits: ["ServiceLifecycle", "SwiftLog"]),
+    .package(url: "https://github.com/groue/GRDB.swift.git", from: "7.10.0"),
     .package(url: "https://github.com/hummingbird-project/hummingbird.git", from: "2.20.0"),
   ],
   targets: [
@@ -14,6 +15,7 @@ let package = Package(
         .product(name: "Grapevine", package: "Grapevine"),
         .product(name: "GrapevineServiceLifecycle", package: "Grapevine"),
         .product(name: "GrapevineSwiftLog", package: "Grapevine"),
+        .product(name: "GRDB", package: "GRDB.swift"),
         .product(name: "Hummingbird", package: "hummingbird"),
       ],
       path: "Sources"

@@ -14,9 +14,15 @@ func routes(of node: Node) -> Router<BasicRequestContext> {
   let router = Router()
   router.get("carts/:cart") { try await add(0, to: $1.parameters.require("cart")) }
   router.post("carts/:cart") { try await add(1, to: $1.parameters.require("cart")) }
-  router.get("ready") { _, _ in
-    let page = node.statusPageResponse(for: "/ready")
-    return EditedResponse(status: .init(code: page.status), response: ByteBuffer(bytes: page.body))
+  for path in ["/ready", "/metrics"] {
+    router.get(RouterPath(path)) { _, _ in
+      let page = node.statusPageResponse(for: path)
+      return Response(
+        status: .init(code: page.status),
+        headers: [.contentType: "text/plain; version=0.0.4; charset=utf-8"],
+        body: .init(byteBuffer: ByteBuffer(bytes: page.body))
+      )
+    }
   }
   return router
 }

@@ -8,9 +8,9 @@ struct Shop {
   let storage: Storage
 
   func serveCarts(on node: Node) async throws {
-    try await node.serve(Self.carts) { lock in
-      // This also records the epoch, so that the former holder can't write any more.
-      CartShard(lock, storage, counts: try await storage.update(under: lock))
+    try await node.serve(Self.carts, handling: .init(concurrencyLimit: 8, ordersKeys: true)) {
+      lock in
+      CartShard(lock, storage, counts: try await storage.load(under: lock))
     } answer: { shard, cart, count in
       try await shard.add(count, to: cart)
     }
@@ -19,7 +19,7 @@ struct Shop {
   func report(on node: Node) async throws {
     try await node.lead("report") { lock in
       while true {
-        try await storage.update(under: lock) { $0["servers"] = node.liveMemberCount }
+        try await storage.set("servers", to: node.liveMemberCount, under: lock)
         try await Task.sleep(for: .seconds(1))
       }
     }
@@ -36,11 +36,13 @@ actor CartShard {
     (self.lock, self.storage, self.counts) = (lock, storage, counts)
   }
 
+  /// Relies on `ordersKeys`: no other request for the cart runs while this one awaits the storage.
   func add(_ count: Int, to cart: String) async throws -> Int {
+    let sum = counts[cart, default: 0] + count
     if count > 0 {
-      try await storage.update(under: lock) { $0[cart, default: 0] += count }
-      counts[cart, default: 0] += count
+      try await storage.set(cart, to: sum, under: lock)
+      counts[cart] = sum
     }
-    return counts[cart, default: 0]
+    return sum
   }
 }

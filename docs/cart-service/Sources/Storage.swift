@@ -1,34 +1,62 @@
 import Foundation
+import GRDB
 import Grapevine
-import NIOCore
-import NIOPosix
 
-/// Counters in a folder that all servers share; it stands in for a database with transactions.
-struct Storage {
+/// Counters in an SQLite database that all servers share.
+actor Storage {
   struct StaleEpoch: Error {
     let highest: UInt64
   }
 
-  private struct Table: Codable {
-    var epoch: UInt64 = 0
-    var counts: [String: Int] = [:]
+  private static let schema = """
+    CREATE TABLE IF NOT EXISTS fences (name TEXT PRIMARY KEY, epoch BIGINT NOT NULL);
+    CREATE TABLE IF NOT EXISTS counts
+      (shard TEXT, name TEXT, count BIGINT, PRIMARY KEY (shard, name));
+    """
+  private static let fence = """
+    INSERT INTO fences (name, epoch) VALUES ($1, $2)
+    ON CONFLICT (name) DO UPDATE
+    SET epoch = CASE WHEN fences.epoch < $2 THEN $2 ELSE fences.epoch END
+    RETURNING epoch;
+    """
+
+  private let file: URL
+  private var connection: DatabaseQueue?
+
+  init(folder: URL) { file = folder.appending(path: "carts.sqlite") }
+
+  /// Returns the counters of a lock's key, which former holders can then no longer change.
+  func load(under lock: OwnershipLock) async throws -> [String: Int] {
+    try await transaction(under: lock) { database in
+      let query = "SELECT name, count FROM counts WHERE shard = ?"
+      let rows = try Row.fetchAll(database, sql: query, arguments: [lock.key])
+      return Dictionary(uniqueKeysWithValues: rows.map { ($0["name"], $0["count"]) })
+    }
   }
 
-  let folder: URL
+  func set(_ name: String, to count: Int, under lock: OwnershipLock) async throws {
+    try await transaction(under: lock) {
+      try $0.execute(
+        sql: "REPLACE INTO counts VALUES (?, ?, ?)",
+        arguments: [lock.key, name, count]
+      )
+    }
+  }
 
-  /// Changes the counters of a lock's key, unless a later holder has used them.
-  @discardableResult
-  func update(
+  /// Runs `body` in a transaction, unless a later holder of the lock has used the database.
+  private func transaction<Value: Sendable>(
     under lock: OwnershipLock,
-    _ change: @escaping @Sendable (inout [String: Int]) -> Void = { _ in }
-  ) async throws -> [String: Int] {
+    _ body: @escaping @Sendable (Database) throws -> Value
+  ) async throws -> Value {
     do {
-      return try await NIOThreadPool.singleton.runIfActive {
-        try transaction(on: folder.appending(path: lock.key)) { table in
-          guard lock.epoch >= table.epoch else { throw StaleEpoch(highest: table.epoch) }
-          table.epoch = lock.epoch
-          change(&table.counts)
-        }
+      return try await connect().write { database in
+        let epochs = try UInt64.fetchAll(
+          database,
+          sql: Self.fence,
+          arguments: [lock.key, lock.epoch]
+        )
+        guard epochs[0] == lock.epoch else { throw StaleEpoch(highest: epochs[0]) }
+        return try body(database)
       }
     } catch let error as StaleEpoch {
       lock.renew(above: error.highest)
@@ -36,19 +64,14 @@ struct Storage {
     }
   }
 
-  private func transaction(on file: URL, _ body: (inout Table) throws -> Void) throws -> [String:
-    Int]
-  {
-    let guardFile = open(file.path + ".lock", O_CREAT | O_RDWR, 0o600)
-    guard guardFile >= 0 else { throw IOError(errnoCode: errno, reason: file.path) }
-    defer { close(guardFile) }
-    guard flock(guardFile, LOCK_EX) == 0 else { throw IOError(errnoCode: errno, reason: file.path) }
-    var table = Table()
-    if FileManager.default.fileExists(atPath: file.path) {
-      table = try JSONDecoder().decode(Table.self, from: Data(contentsOf: file))
-    }
-    try body(&table)
-    try JSONEncoder().encode(table).write(to: file, options: .atomic)
-    return table.counts
+  /// Connects on first use, so that a server without its database runs, but isn't ready.
+  private func connect() throws -> DatabaseQueue {
+    if let connection { return connection }
+    var configuration = GRDB.Configuration()
+    (configuration.busyMode, configuration.journalMode) = (.timeout(5), .wal)
+    let new = try DatabaseQueue(path: file.path, configuration: configuration)
+    try new.write { try $0.execute(sql: Self.schema) }
+    connection = new
+    return new
   }
 }
