@@ -22,6 +22,8 @@ evaluated simulate-locks --runs 1 --seed 4200001841
 evaluated simulate-locks --runs 1 --seed 77568038
 # Shards that drained slowly arrived together, and waited for each other to load.
 for seed in 77568380 91230270; do evaluated simulate-locks --runs 1 --seed "$seed"; done
+# A newcomer that waited for two slow drains passed for idle, and others took its shards.
+evaluated simulate-locks --runs 1 --seed 61717136
 # A void promise hid one that had become a grant.
 evaluated simulate-locks --runs 1 --seed 5100000055
 

@@ -75,7 +75,7 @@ extension HandOver {
       if !entry.isInBacklog.acquisitions { backlog.acquisitions.append(entry.key.lock) }
       return entry.isInBacklog.acquisitions = true
     }
-    if now.since(intake.loadedAt ?? .zero) > timing.takeoverTimeout { intake.restart() }
+    if counts.acquiring + counts.loading == 0, backlog.loads.isEmpty { intake.restart() }
     // A key without a holder serves nobody, so it gains nothing from waiting.
     guard !view.rules.loadsKeys || hasRoomToLoad || view.otherHolder(of: entry.key) == nil else {
       if !entry.isInBacklog.loads { backlog.loads.append(entry.key.lock) }

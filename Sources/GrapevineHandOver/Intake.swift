@@ -28,7 +28,7 @@ struct Intake: Sendable {
     exchange(&appliedPauseEnd, with: pausedUntil) != pausedUntil
   }
 
-  /// Starts over with one key, since loads may have become slower.
+  /// Starts a move with one key, since loads may have become slower.
   mutating func restart() { (window, shortestLoad) = (1, .max) }
 
   /// Records a load; `concurrency` counts it and those that were running when it began.

@@ -71,7 +71,9 @@ extension RingView {
       bulkGainTimes = bulkGainTimes.filter { directory.index(of: $0.key) != nil }
     }
     // The changes are grouped by member.
-    let gains = changes.filter { $0.after == .held }.map(\.member)
+    // A member that takes keys one by one also makes progress while it waits for slow drains.
+    let gains = changes.filter { $0.after == .held || rules.loadsKeys && $0.after == .queued }
+      .map(\.member)
     let threshold = rules.loadsKeys ? 1 : Self.bulkGainThreshold
     for (first, last) in zip(gains, gains.dropFirst(threshold - 1)) where first == last {
       bulkGainTimes[first] = now
