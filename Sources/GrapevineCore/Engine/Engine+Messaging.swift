@@ -51,6 +51,18 @@ extension Engine {
   /// Keeps the recipients from handling an open call that hasn't reached them yet.
   package mutating func withdrawCall(_ id: CallID) { messaging.withdraw(id) }
 
+  /// Lets the next calls and responses share packets, because more are about to follow.
+  ///
+  /// They leave at ``endBatch(now:)``, or else after two milliseconds.
+  ///
+  /// - Returns: False if a batch has already begun.
+  package mutating func beginBatch(now: Instant) -> Bool { messaging.beginBatch(at: now) }
+
+  package mutating func endBatch(now: Instant) {
+    tick(now)
+    messaging.endBatch(&node)
+  }
+
   /// Cancels a call; no further outcome follows.
   package mutating func cancelCall(_ id: CallID) { messaging.cancel(id, at: node.clock) }
 

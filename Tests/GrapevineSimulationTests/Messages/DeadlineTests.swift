@@ -5,6 +5,21 @@ import Testing
 
 @Suite(.computing) struct DeadlineTests {
   @Test(arguments: [false, true])
+  func `A batch leaves when it ends, or else after two milliseconds`(isEnded: Bool) throws {
+    let cluster = try MessageCluster(2)
+    cluster.simulation.conditions.latency = .fixed(.microseconds(10))
+    cluster.simulation.mutate(0) { _ = $0.beginBatch(now: $1) }
+    for text in ["1", "2", "3"] {
+      try cluster.ask(text, of: [1])
+      try cluster.run(for: .microseconds(300))
+    }
+    #expect(cluster.calls.isEmpty)
+    if isEnded { cluster.simulation.mutate(0) { $0.endBatch(now: $1) } }
+    try cluster.run(for: .microseconds(isEnded ? 100 : 1_200))
+    #expect(cluster.calls.map(\.message.text) == ["1", "2", "3"])
+  }
+
+  @Test(arguments: [false, true])
   func `A call that ends during a cut isn't handled afterward`(isCancelled: Bool) throws {
     let cluster = try MessageCluster(2)
     cluster.simulation.isolate([0])

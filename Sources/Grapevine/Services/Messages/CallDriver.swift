@@ -12,7 +12,7 @@ struct CallDriver {
   var waiters: [Int: Waiter] = [:]
   /// The questions to groups, which collect results after their tasks have resumed.
   var groups: [Int: PendingCall] = [:]
-  var toResume: [(waiter: Waiter, result: CallResult?)] = []
+  var toResume: [(waiter: Waiter, result: CallResult)] = []
   /// The time until which the task sleeps that follows waiting messages; nil without that task.
   var wakesAt: Instant?
 

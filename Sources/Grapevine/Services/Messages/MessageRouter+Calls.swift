@@ -28,6 +28,7 @@ extension MessageRouter {
           }
           state.calls.waiters[ticket] = waiter
           if let group { state.calls.groups[ticket] = group }
+          batcher.prepare(&engine, of: runtime, now: now)
           state.calls.caller.submit(message, as: ticket, &engine, now: now)
         }
       }
@@ -35,7 +36,9 @@ extension MessageRouter {
       // This runs under the task's own lock, so it must not resume other tasks.
       state.withLock { $0.calls.waiters.removeValue(forKey: ticket) }?.resume(returning: nil)
     }
-    return result ?? .cancelled(wasSent: cancel(ticket, on: runtime))
+    guard let result else { return .cancelled(wasSent: cancel(ticket, on: runtime)) }
+    batcher.changeReadyCount(by: -1)
+    return result
   }
 
   /// Stops collecting a group's answers.

@@ -30,6 +30,7 @@ final class MessageRouter: Sendable {
   private let failures: FailureLog
   let peerPublisher: PeerPublisher
   let state: Locked<State> = Locked(State())
+  let batcher: Batcher = Batcher()
   let lastTicket: Atomic<Int> = Atomic(0)
 
   init(
@@ -117,12 +118,13 @@ extension MessageRouter {
   }
 
   func deliver() {
-    var toResume: [(waiter: CallDriver.Waiter, result: CallResult?)] = []
+    var toResume: [(waiter: CallDriver.Waiter, result: CallResult)] = []
     let (toWake, responses, hasWork, runtime) = state.withLock { state in
       swap(&toResume, &state.calls.toResume)
-      let (toWake, responses) = (state.receivers.toWake, state.receivers.responses)
-      (state.receivers.toWake, state.receivers.responses) = ([], [])
-      return (toWake, responses, state.calls.caller.hasWork, state.runtime)
+      let toWake = exchange(&state.receivers.toWake, with: [])
+      let responses = exchange(&state.receivers.responses, with: [])
+      let hasWork = state.calls.caller.hasWork
+      return (toWake, responses, hasWork, hasWork || !responses.isEmpty ? state.runtime : nil)
     }
     if !responses.isEmpty {
       for (response, call) in responses { failures.record(response, to: call) }
@@ -130,6 +132,7 @@ extension MessageRouter {
         for (response, call) in responses { try? engine.respond(response, to: call, now: now) }
       }
     }
+    batcher.changeReadyCount(by: toResume.count)
     for (waiter, result) in toResume { waiter.resume(returning: result) }
     for readers in toWake { readers.wake() }
     if hasWork, let runtime { withCaller(on: runtime) { $0.calls.caller.advance(&$1, now: $2) } }

@@ -52,7 +52,10 @@ struct MessageSender: Sendable {
   /// Sends a handler's response, and waits for room if the engine is full.
   func respond(_ response: CallResponse, to call: IncomingCall) async {
     if hub.messages.waitingCount == 0 || Task.isCancelled {
-      let isSent = runtime.withEngine { (try? $0.respond(response, to: call, now: $1)) != nil }
+      let isSent = runtime.withEngine { engine, now in
+        hub.messages.batcher.prepare(&engine, of: runtime, now: now)
+        return (try? engine.respond(response, to: call, now: now)) != nil
+      }
       guard !isSent else { return }
     }
     let target = Outgoing.Target.caller(of: call, response)

@@ -143,6 +143,7 @@ extension Responder {
   }
 
   private func startHandlers(_ state: inout State) {
+    sender.hub.messages.batcher.changeReadyCount(by: state.unstarted.count)
     for job in state.unstarted {
       let isSkipped = !state.skipped.isEmpty && state.skipped.remove(job.number) != nil
       let handler =
@@ -153,6 +154,7 @@ extension Responder {
   }
 
   private func answer(_ job: Job, with handler: Handler?) async {
+    sender.hub.messages.batcher.changeReadyCount(by: -1)
     let start = MonotonicClock.now()
     var response = CallResponse.noListener
     if let handler, start < job.call.deadline, !Task.isCancelled, !sender.hub.isClosed {

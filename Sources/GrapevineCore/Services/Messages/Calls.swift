@@ -29,12 +29,16 @@ struct Calls: Sendable {
   private var timeouts = Heap<Timeout>()
   /// When to check for calls whose recipients are down or have left.
   private var checkAt = Instant.never
+  /// The earliest time for the next timeouts, so that a flood of them shares its wake-ups.
+  private var restsUntil: Instant = .zero
   private(set) var failureCount = 0
   /// The number of open calls that handlers have made, which `callLimit` doesn't refuse.
   private(set) var nestedCount: Int = 0
 
+  private static var timeoutSpacing: TimeAmount { .milliseconds(10) }
+
   var count: Int { calls.count }
-  var dueAt: Instant { min(checkAt, timeouts.min?.dueAt ?? .never) }
+  var dueAt: Instant { min(checkAt, max(restsUntil, timeouts.min?.dueAt ?? .never)) }
 
   /// Returns whether a lane may start another call.
   ///
@@ -46,6 +50,7 @@ struct Calls: Sendable {
 
   mutating func begin(
     _ id: CallID,
+    to members: [MemberID],
     in lane: Lane,
     isNested: Bool,
     deadline: Instant,
@@ -53,7 +58,7 @@ struct Calls: Sendable {
   ) {
     let recipients = lane.recipients
     guard !recipients.isEmpty else { return }
-    let waiting = zip(recipients, node.members.identities(of: recipients)).map { (key: $0, id: $1) }
+    let waiting = members.indices.map { (key: recipients[$0], id: members[$0]) }
     if timeouts.count > 2 * count + 64 { timeouts.filter { [calls] in calls[$0.id] != nil } }
     timeouts.insert(Timeout(dueAt: deadline, id: id))
     calls[id] = Call(lane: lane, isNested: isNested, waiting: waiting)
@@ -65,7 +70,11 @@ struct Calls: Sendable {
   mutating func remove(_ id: CallID) {
     guard let call = calls.removeValue(forKey: id) else { return }
     if call.isNested { nestedCount -= 1 }
-    laneCounts[call.lane] = laneCounts[call.lane].flatMap { $0 > 1 ? $0 - 1 : nil }
+    func decrement(_ count: inout Int?) { count = count.flatMap { $0 > 1 ? $0 - 1 : nil } }
+    decrement(&laneCounts[call.lane])
+  }
+
+  mutating func releaseSpareCapacity() {
     calls.releaseSpareCapacity()
     laneCounts.releaseSpareCapacity()
   }
@@ -87,12 +96,15 @@ struct Calls: Sendable {
     to id: CallID,
     _ node: inout LocalNode
   ) {
+    guard let place = calls.index(forKey: id) else { return }
     let key = MemberKey(message.sender)
-    guard let index = calls[id]?.waiting.partitionPoint({ $0.key >= key }),
-      calls[id]?.waiting[index...].first?.id == message.sender
-    else { return }
-    calls[id]?.waiting.remove(at: index)
-    if calls[id]?.waiting.isEmpty == true { remove(id) }
+    func findSender(in call: borrowing Call) -> (index: Int, isLast: Bool)? {
+      let index = call.waiting.partitionPoint { $0.key >= key }
+      guard index < call.waiting.count, call.waiting[index].id == message.sender else { return nil }
+      return (index, call.waiting.count == 1)
+    }
+    guard let (index, isLast) = findSender(in: calls.values[place]) else { return }
+    if isLast { remove(id) } else { calls.values[place].waiting.remove(at: index) }
     guard let refusal else { return node.emit(.message(.outcome(id, .success(message)))) }
     let detail = message.payload.prefix(CallResponse.detailSizeLimit)
     fail(id, .init(message.sender, refusal, detail: String(decoding: detail, as: UTF8.self)), &node)
@@ -104,6 +116,8 @@ struct Calls: Sendable {
       checkAt = .never
       for id in ids { failRecipients(of: id, reasonIfLive: nil, &channels, &node) }
     }
+    guard node.clock >= dueAt else { return }
+    defer { restsUntil = node.clock.advanced(by: Self.timeoutSpacing) }
     while node.clock >= dueAt, let timeout = timeouts.popMin() {
       failRecipients(of: timeout.id, reasonIfLive: .timedOut, &channels, &node)
     }

@@ -107,12 +107,11 @@ extension Messaging {
     defer { schedule() }
     try Self.check(payload, on: topic, &node)
     var keys: [MemberKey] = []
-    var seen: Set<MemberKey> = []
     for name in names {
       guard let key = node.members.key(named: name) else { throw .unknownMember(name) }
-      if seen.insert(key).inserted { keys.append(key) }
+      keys.append(key)
     }
-    keys.sort()
+    if keys.count > 1 { keys = Set(keys).sorted() }
     let lane = Calls.Lane(topic: NameKey(name: topic), recipients: keys)
     guard isNested || calls.hasCapacity(in: lane, limit: node.configuration.messages.callLimit)
     else {
@@ -127,8 +126,9 @@ extension Messaging {
     )
     try send(message, on: topic, to: keys, deadline: deadline, &node)
     courier.metrics.callsOut += keys.count
-    calls.begin(message.call, in: lane, isNested: isNested, deadline: deadline, &node)
-    return (message.call, node.members.identities(of: keys))
+    let members = node.members.identities(of: keys)
+    calls.begin(message.call, to: members, in: lane, isNested: isNested, deadline: deadline, &node)
+    return (message.call, members)
   }
 
   mutating func respond(
@@ -142,6 +142,19 @@ extension Messaging {
     }
     let message = CallMessage(kind: response.kind, call: call.id, payload: response.payload)
     try send(message, on: call.message.topic, to: [key], deadline: call.deadline, &node)
+  }
+
+  mutating func beginBatch(at now: Instant) -> Bool {
+    guard now >= courier.batch.endsAt else { return false }
+    courier.batch = (now.advanced(by: Courier.batchLimit), [])
+    return true
+  }
+
+  mutating func endBatch(_ node: inout LocalNode) {
+    for id in exchange(&courier.batch, with: (.zero, [])).channels {
+      outgoing.table.update(id) { $0.send(&courier, &node) }
+    }
+    schedule()
   }
 
   mutating func cancel(_ id: CallID, at now: Instant) {
@@ -163,11 +176,13 @@ extension Messaging {
   ) throws(MessageRefusal) {
     let isCall = message.kind == .send || message.kind == .ask
     // Respond even to a caller that is marked down, since its call has just shown that it is alive.
-    let peers = keys.filter { $0 != node.key && (!isCall || node.members.isLive($0)) }
+    let peers: [Destination] = keys.compactMap {
+      $0 != node.key && (!isCall || node.members.isLive($0)) ? .member($0) : nil
+    }
     try send(
       message.bytes,
       on: topic,
-      to: peers.map(Destination.member),
+      to: peers,
       term: CallQueue.Term(
         deadline: deadline,
         call: isCall ? message.call : nil,
@@ -354,6 +369,7 @@ extension Messaging {
 
   mutating func runRound(isLossy: Bool, _ node: inout LocalNode) {
     dormant.expire(&node)
+    calls.releaseSpareCapacity()
     guard openCount > 0 else { return }
     courier.isLossy = isLossy
     outgoing.expire(&node)

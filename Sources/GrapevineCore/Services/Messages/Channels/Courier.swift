@@ -26,7 +26,11 @@ struct Courier: Sendable {
   ///
   /// Closing an idle stream removes the member's entry.
   var streamOpenedAt: [MemberKey: Instant] = [:]
+  /// Until when calls and responses wait to share packets, and the channels that hold some.
+  var batch: (endsAt: Instant, channels: [ChannelID]) = (.zero, [])
 
+  /// The longest time for which a batch delays a message.
+  static var batchLimit: TimeAmount { .milliseconds(2) }
   /// How far the sender may run ahead of the rate limit.
   static var rateLimitSlack: TimeAmount { .milliseconds(1) }
   /// How long a stream must be idle before it is closed in favor of a stream to another member.

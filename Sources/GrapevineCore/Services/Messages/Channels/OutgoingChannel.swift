@@ -56,8 +56,11 @@ extension OutgoingChannel {
       channel.log.append(bytes, at: node.clock)
     }
     let isBurst = node.clock < exchange(&burstEndsAt, with: node.clock.advanced(by: Self.burstGap))
-    // In a burst, wait for the driver's next turn, so that the messages until then share packets.
-    if isBurst, target != .everyone {
+    if node.clock < courier.batch.endsAt, target != .everyone {
+      if courier.batch.endsAt < sendAt { courier.batch.channels.append(channel.header.id) }
+      sendAt = min(sendAt, courier.batch.endsAt)
+    } else if isBurst, target != .everyone {
+      // Wait for the driver's next turn, so that the messages until then share packets.
       sendAt = min(sendAt, node.clock)
     } else {
       send(&courier, &node)
@@ -108,7 +111,7 @@ extension OutgoingChannel {
     if destination == target { send(&courier, &node) }
   }
 
-  private mutating func send(_ courier: inout Courier, _ node: inout LocalNode) {
+  mutating func send(_ courier: inout Courier, _ node: inout LocalNode) {
     sendAt = .never
     var audience: Audience?
     while unsentSize > 0 {

@@ -53,8 +53,9 @@ struct OutgoingChannels: Sendable {
     if !isBareResponse || !fits(within: limit) {
       let overhead = (term?.messageCount ?? 1) * MessageLog.overhead + (term?.preamble.count ?? 0)
       let size = bytes.count + overhead
-      for id in channels { try ensureCapacity(for: size, in: id, &node) }
-      if channels.contains(where: { (table[$0]?.size ?? 0) + size > Self.channelReserve }) {
+      var largest = 0
+      for id in channels { largest = max(largest, try ensureCapacity(for: size, in: id, &node)) }
+      if largest + size > Self.channelReserve {
         try ensureTotalCapacity(for: bytes.count + channels.count * overhead, &node)
       }
     }
@@ -109,22 +110,24 @@ struct OutgoingChannels: Sendable {
     return header.id
   }
 
+  /// Makes room in a channel, and returns its size.
   private mutating func ensureCapacity(
     for size: Int,
     in id: ChannelID,
     _ node: inout LocalNode
-  ) throws(MessageRefusal) {
+  ) throws(MessageRefusal) -> Int {
     let limits = node.configuration.messages
     func reachedLimit(_ channel: Channel) -> String? {
       if channel.messageCount >= limits.queueLimit { return "queueLimit" }
       let isTooLarge = channel.messageCount > 0 && channel.size + size > limits.queueByteLimit
       return isTooLarge ? "queueByteLimit" : nil
     }
-    let setting = table.update(id) { channel in
+    let result = table.update(id) { channel in
       channel.evictMessages(&node) { reachedLimit($0) != nil }
-      return reachedLimit(channel.channel)
+      return (setting: reachedLimit(channel.channel), size: channel.size)
     }
-    if case let setting?? = setting { throw .full(setting: setting) }
+    if let setting = result?.setting { throw .full(setting: setting) }
+    return result?.size ?? 0
   }
 
   /// Frees memory under `sendByteLimit` by evicting delivered messages, largest channels first.
