@@ -4,7 +4,7 @@ set -Eeuo pipefail
 # Debian keeps tc and dnsmasq outside of an ordinary user's PATH.
 PATH=$PATH:/usr/sbin:/sbin
 # A stage chooses its tests and their sizes itself.
-unset SLOW FULL SEED CASES FAULT WIRE_FORMAT
+unset SLOW FULL SEED CASES FAULT WIRE_FORMAT NODES CRASHES
 
 results=.build/ci/$(basename -s .sh "$0")
 mkdir -p "$results"

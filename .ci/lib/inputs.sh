@@ -16,6 +16,8 @@ declare -A parts=(
   [eval]='eval/[^/]+/|Sources/Grapevine(CommandLine|GRPC)/'
   [thresholds]='eval/thresholds[.]json'
   [tests]='Tests/([A-Za-z]+Tests|Fuzz|Support)/'
+  # That package links to two folders outside of its own.
+  [integration-tests]='Tests/Integrations/|Tests/Support/TestSupport/Lab/|docs/hummingbird-node/'
   [consumers]='Tests/(Consumer|Integrations|Scenes)/'
   [checks]='[.]ci/|[.]github/|[.]swift-format|[.]spi[.]yml'
 )
@@ -30,6 +32,19 @@ list_scripts() {
 
 # Prints the words of the "# Reads:" lines of the stage $1. Without any, it reads everything.
 list_declared() { sed -n 's/^# Reads: //p' ".ci/stages/$1.sh" | tr ' ' '\n' | grep . || echo everything; }
+
+# Fails if a stage names an input that the git tree $1 lacks, since a typo would drop inputs.
+check_declared() {
+  local word files
+  files=$(git ls-tree -r --name-only "$1")
+  for word in $(sed -n 's/^# Reads: //p' .ci/stages/*.sh | tr ' ' '\n' | sort -u); do
+    [[ $word == releases || -v parts[$word] ]] || grep -qE "^$word" <<<"$files" || {
+      echo "'$word' is neither a path nor a part of .ci/lib/inputs.sh:"
+      grep '^# Reads: ' .ci/stages/*.sh | grep -F -- "$word"
+      return 2
+    } >&2
+  done
+}
 
 # Prints the hash and the path of each input of the stage $1 in the git tree $2.
 list_inputs() {

@@ -11,6 +11,7 @@ hash_sources() (
 
 open_records() {
   SOURCES=$(hash_sources)
+  check_declared "$SOURCES"
   # What belongs to this run alone: its outcomes, and which builds it has made.
   RUN=$(mktemp -d)
   export SOURCES RUN
@@ -32,15 +33,26 @@ record_of() { echo "$records/$1/$(describe_inputs "$@" | git hash-object --stdin
 
 has_passed() { grep -qs '^passed' "$(record_of "$1")"; }
 
+# Succeeds if the inputs of the stage $1 have differed at the end of any stage of this run. An edit
+# that was undone counts too, because a shared build may have seen it.
+has_changed() {
+  local tree
+  for tree in $(sort -u "$RUN/trees" | grep -vx "$SOURCES"); do
+    [[ $(record_of "$1" "$tree") == "$(record_of "$1")" ]] || return 0
+  done
+  false
+}
+
 # Records the outcome $2 of the stage $1. A pass counts for later runs only at the usual sizes.
 record() {
   echo "$2" >"$RUN/$1.outcome"
-  if [[ $(record_of "$1" "$(hash_sources)") != "$(record_of "$1")" ]]; then
+  hash_sources >>"$RUN/trees"
+  if has_changed "$1"; then
     echo "=== $1 isn't recorded, because its inputs have changed during the run"
   elif [[ $2 != passed* || -z ${SEEDS:-}${RUNS:-}${DURATION:-}${UPDATES:-}${TRANSPORTS:-} ]]; then
     mkdir -p "$records/$1"
     echo "$2" >"$(record_of "$1")"
-    [[ $2 != passed* ]] || { echo "$revision" && describe_inputs "$1"; } >"$records/$1/last-pass"
+    [[ $2 != passed* ]] || { echo "$SOURCES $revision" && describe_inputs "$1"; } >"$records/$1/last-pass"
   else
     echo "=== $1 isn't recorded, because SEEDS, RUNS, DURATION, UPDATES or TRANSPORTS is set"
   fi
@@ -48,11 +60,14 @@ record() {
 
 # Prints the outcome of the stage $1 on today's inputs. Unless that is a pass, it adds the last one.
 describe_record() {
-  local outcome last=$records/$1/last-pass changed
+  local outcome last=$records/$1/last-pass changed tree base commit
   outcome=$(cat "$(record_of "$1")" 2>/dev/null) || true
   [[ $outcome != passed* && -e $last ]] || { echo "${outcome:-not run}" && return; }
   mapfile -t changed < <(sort <(tail -n +2 "$last") <(describe_inputs "$1") | uniq -u | cut -f 2 | sort -u)
-  outcome="${outcome:-outdated}; last passed at $(head -n 1 "$last")"
+  read -r tree base <"$last"
+  # The edits may have been committed since.
+  commit=$(git log -n 200 --format='%T %h' | sed -n "s/^$tree //p" | tail -n 1)
+  outcome="${outcome:-outdated}; last passed at ${commit:-$base}"
   ((${#changed[@]} < 1)) || outcome+="; changed: ${changed[0]}"
   ((${#changed[@]} < 2)) || outcome+=" and $((${#changed[@]} - 1)) more"
   echo "$outcome"
@@ -73,8 +88,10 @@ list_records() {
 # Prints how the stages ended, in this run or before it, and fails if any has failed.
 summarize() {
   local stage outcome failed=()
+  hash_sources >>"$RUN/trees"
   for stage; do
     outcome=$(cat "$RUN/$stage.outcome" 2>/dev/null) || outcome="$(describe_record "$stage"), earlier"
+    ! has_changed "$stage" || outcome+='; its inputs have changed during the run'
     printf '%-13s %s\n' "$stage" "$outcome"
     [[ $outcome == passed* ]] || failed+=("$stage")
   done

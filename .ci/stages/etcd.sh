@@ -2,7 +2,7 @@
 #
 #   RUNS=200 .ci/run etcd    makes so many runs with random faults
 #
-# Reads: library integrations Tests/Integrations/ Tests/Support/TestSupport/Lab/
+# Reads: library integrations integration-tests
 source .ci/lib/builds.sh
 
 needs_namespaces

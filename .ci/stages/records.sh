@@ -14,15 +14,7 @@ git -c user.name=CI -c user.email=ci@example.org commit --quiet --no-gpg-sign --
 unset SEEDS RUNS DURATION UPDATES TRANSPORTS
 open_records
 stages=$(basename -s .sh .ci/stages/* | xargs)
-files=$(git ls-files)
-
-for stage in $stages; do
-  for word in $(list_declared "$stage"); do
-    [[ $word == releases || -v parts[$word] ]] || grep -qE "^$word" <<<"$files" ||
-      fail "$stage reads '$word', which is neither a path nor a part of .ci/lib/inputs.sh"
-  done
-  record "$stage" passed
-done
+for stage in $stages; do record "$stage" passed; done
 .ci/run status | tail -n 1
 
 # After a change to the file $1, the stages $2 must be due, and the stages $3 must not.
@@ -46,8 +38,13 @@ outdates Sources/GrapevineCore/Engine/Engine.swift "$simulations build shell etc
 outdates Tests/Scenes/support/lab.py 'leaders congestion' "$simulations"
 outdates Sources/NewModule/File.swift "$stages" ''
 
-# A change during a run must void only the records of the stages that read the file.
+sed -i 's/^# Reads: library/# Reads: libary/' .ci/stages/seeds.sh
+results=$RUN exits_with 2 .ci/run status
+git restore .
+
+# A change during a run voids only the records of the stages that read the file, even if it is undone.
 echo >>README.md
 record seeds FAILED
+git restore .
 record versions FAILED >/dev/null
 ! has_passed seeds && has_passed versions || fail "the wrong stage was recorded"

@@ -5,7 +5,7 @@
 #   DURATION=600 .ci/run services    injects random faults for so many seconds per kind of lock
 #   TRANSPORTS=grpc .ci/run services uses only these transports
 #
-# Reads: library integrations Tests/Integrations/
+# Reads: library integrations integration-tests
 source .ci/lib/builds.sh
 
 # Five busy servers on an unoptimized gRPC need more than two cores, and miss their deadlines.

@@ -1,7 +1,7 @@
 # Catches Swift in the documentation of the traits that doesn't compile, and broken links in their
 # API reference.
 #
-# Reads: manual library integrations Tests/Integrations/ Tests/Consumer/ docs/examples/ .ci/snippets
+# Reads: manual library command integrations integration-tests Tests/Consumer/ docs/examples/ .ci/snippets
 source .ci/lib/pages.sh
 
 once build_integrations

@@ -31,14 +31,14 @@ candidates = {}
 
 def stand(host):
     seeds = [f"--join={address(other)}" for other in lab.hosts]
-    with (lab.folder / f"host-{host}").open("w") as file:
+    with (lab.folder / f"host-{host}.log").open("w") as file:
         candidates[host] = lab.start(host, [
             sys.argv[1], "lead", f"--name=host-{host}", "--bind=:7000", "--min-members=3", *seeds,
             "--stop-timeout=1s", "cron", "--", "sh", "-c", JOB, "job", ledger], stderr=file)
 
 
 def log(host):
-    return (lab.folder / f"host-{host}").read_text()
+    return (lab.folder / f"host-{host}.log").read_text()
 
 
 def writes():

@@ -83,6 +83,9 @@ class Lab:
         for process in self.processes:
             kill(process)
         if hasattr(sys, "last_value"):
+            for path in sorted(self.folder.glob("*log")):
+                lines = path.read_text(errors="replace").splitlines()
+                print(f"--- {path.name}", *lines[-15:], sep="\n", file=sys.stderr)
             print(f"The logs are in {self.folder}", file=sys.stderr)
         else:
             shutil.rmtree(self.folder)

@@ -6,7 +6,7 @@ import GrapevineGRPC
 import NIOCertificateReloading
 import X509
 
-// The program of docs/guides/transports.md, which scenes.py steers through standard input.
+// The program of docs/guides/transports.md, which grpc-faults.py steers through standard input.
 //
 //     GRPCNode name=NAME seed=ADDRESS [SETTING=VALUE]…
 let settings: [String: String] = CommandLine.arguments.dropFirst().reduce(into: [:]) {

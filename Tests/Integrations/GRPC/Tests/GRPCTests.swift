@@ -6,7 +6,7 @@ import Testing
 
 @testable import GrapevineGRPC
 
-/// gRPC on loopback without TLS; `cluster.sh` has the cases with certificates.
+/// gRPC on loopback without TLS; `grpc-cluster.sh` has the cases with certificates.
 @Suite(.serialized, .timeLimit(.minutes(3))) struct GRPCTests {
   private let dialer = GRPCDialer(security: .plaintext)
 
