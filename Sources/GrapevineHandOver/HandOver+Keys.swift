@@ -47,6 +47,7 @@ extension HandOver {
     }
     let isStuck = checkStragglers(&entry, &alarm)
     guard !entry.hasLock else { return .held }
+    recordHolder(of: &entry)
 
     if entry.isRecentlyStopped, hasWaited(timing.takeoverTimeout, &entry, &alarm) {
       (entry.isRecentlyStopped, entry.waitingSince) = (false, nil)
@@ -81,7 +82,6 @@ extension HandOver {
       if !entry.isInBacklog.loads { backlog.loads.append(entry.key.lock) }
       return entry.isInBacklog.loads = true
     }
-    entry.formerHolder = view.directory.holder(of: entry.key.lock).map { view.members[$0].id }
     entry.acquiringSince = now
     lastTicketNumber += 1
     let ticket = LockTicket(lock: entry.key.lock, number: lastTicketNumber)
@@ -219,6 +219,7 @@ extension HandOver {
       if case .draining(_, _, let since, _) = entry.stage { cancelledAt = since }
       entry.stragglers.append(.init(ticket: ticket, count: count, cancelledAt: cancelledAt))
     }
+    if entry.hasLock { entry.formerHolder = nil }
     (entry.stage, entry.workCount, entry.waitingSince, entry.load) = (.idle, nil, nil, nil)
   }
 }

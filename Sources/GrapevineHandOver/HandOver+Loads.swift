@@ -41,13 +41,19 @@ extension HandOver {
       decline(&entry, hang: .zero)
       return release(&entry)
     }
+    if let index = entry.formerHolder.flatMap({ view.directory.index(of: $0.id) }),
+      view.members[index].failsToLoad
+    {
+      entry.formerHolder = nil
+    }
     // Loads may wait for each other, so any load that finishes is progress for all.
     let start = max(load.startedAt, intake.loadedAt ?? .zero, stalledAt)
     guard alarm.hasPassed(start.advanced(by: timing.takeoverTimeout)) else { return }
     if !load.isReported { actions.append(.reportStuckLoad(key: entry.key.name)) }
     entry.load?.isReported = true
     guard let generousLimit = timing.loadLimit else { return }
-    let knownTime = entry.formerHolder.flatMap { view.loadTime(of: entry.key, at: $0) }
+    let hasTaker = view.hasOtherTaker(of: entry.key, isProven: true)
+    let knownTime = hasTaker ? entry.formerHolder?.loadTime : nil
     let usualLimit = knownTime.map { 4 * $0 } ?? generousLimit
     guard alarm.hasPassed(start.advanced(by: usualLimit)) else { return }
     let limit = max(load.timeLimit, usualLimit)
@@ -58,8 +64,16 @@ extension HandOver {
     }
     intake.recordHang(limit)
     intake.setFailing(true)
-    if view.hasOtherTaker(of: entry.key, isProven: true) { decline(&entry, hang: limit) }
+    if hasTaker { decline(&entry, hang: limit) }
     release(&entry)
+  }
+
+  /// Remembers how fast another holder loads, since it may be gone when this node needs to know.
+  func recordHolder(of entry: inout KeyEntry) {
+    guard view.rules.loadsKeys, let index = view.directory.holder(of: entry.key.lock),
+      index != view.ownIndex, case let holder = view.members[index]
+    else { return }
+    entry.formerHolder = holder.longestLoad > .zero ? (holder.id, holder.longestLoad) : nil
   }
 
   /// Ends a pause if another member's loads work again, because the storage may be back.

@@ -52,8 +52,8 @@ struct KeyEntry: Sendable {
   /// limit.
   var acquiringSince: Instant?
   var isInBacklog: (acquisitions: Bool, loads: Bool) = (false, false)
-  /// The member that held the key when the current acquisition began.
-  var formerHolder: MemberID?
+  /// The last other holder, and the longest of its loads; nil once this node has tried the key.
+  var formerHolder: (id: MemberID, loadTime: TimeAmount)?
   /// The load under the current lock, until it succeeds.
   var load: Load?
   /// After a failure: until when the node declines the key, and when it may ask its store again.

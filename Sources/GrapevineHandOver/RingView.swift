@@ -242,14 +242,6 @@ extension RingView {
     return designated.map { directory.state(of: key.lock, at: $0) != .queued } ?? true
   }
 
-  /// Returns how long a former holder took at most to load a key, if it would take the key back.
-  func loadTime(of key: RingKey, at holder: MemberID) -> TimeAmount? {
-    guard let index = directory.index(of: holder), isTaker(index, of: key),
-      members[index].longestLoad > .zero, !members[index].failsToLoad
-    else { return nil }
-    return members[index].longestLoad
-  }
-
   /// Whether this node owns any evenly distributed key, or doesn't know yet.
   var ownsEvenKeys: Bool { !usesPlacement || ownIndex.map(owners.hasEvenKeys) != false }
 
@@ -258,7 +250,8 @@ extension RingView {
   /// Returns whether another member would take a key; if `isProven`, one that has loaded a key.
   func hasOtherTaker(of key: RingKey, isProven: Bool) -> Bool {
     members.indices.contains {
-      isTaker($0, of: key) && (!isProven || members[$0].longestLoad > .zero)
+      isTaker($0, of: key)
+        && (!isProven || members[$0].longestLoad > .zero && !members[$0].failsToLoad)
     }
   }
 

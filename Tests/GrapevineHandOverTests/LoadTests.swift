@@ -86,7 +86,7 @@ private struct Pair {
 
 struct LoadTests {
   @Test(arguments: [false, true])
-  func `A slow load is given up early only for the key's former holder`(hasOne: Bool) throws {
+  func `A slow load is given up early only if a former holder was faster`(hasOne: Bool) throws {
     var pair = try Pair(otherHoldsAll: hasOne)
     let first = pair.held
     pair.run(for: 9)
