@@ -30,6 +30,9 @@ evaluated simulate-locks --runs 1 --seed 5100000055
 # A node that had resumed ignored the heartbeats of a newcomer.
 evaluated simulate-locks --runs 1 --seed 54
 
+# Sixteen handlers were too many for a pool, but too few to begin a limit.
+evaluated survey-services --runs 1 --seed 668
+
 # Seeds that found faults in stand-ins, in repairs and in congestion control.
 for seed in 186 918909 4300000{096,129,243,444,694} 4300001766 4400000{340,426} \
   4500000{017,127,129,149} 4500001266 4064878545 195086049; do

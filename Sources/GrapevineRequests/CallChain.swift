@@ -18,6 +18,8 @@ package struct CallChain: Sendable, Equatable {
       .compactMap { CallID(String(decoding: $0, as: UTF8.self), radix: 16) }
   }
 
+  package var isEmpty: Bool { calls.isEmpty }
+
   package func contains(_ call: CallID) -> Bool { calls.contains(call) }
 
   package mutating func append(_ call: CallID) { calls = calls.suffix(Self.limit - 1) + [call] }

@@ -109,6 +109,39 @@ struct ServerTests {
     #expect(bench.started.count == (throwing ? 1 : 2))
   }
 
+  @Test func `After an expiry, only calls with such timeouts pass the others`() {
+    var bench = Bench { $0.runLimit = 1 }
+    for (key, timeout) in [("a", 9.0), ("b", 9), ("lost", 1)] { bench.ask(key, timeout: timeout) }
+    bench.run(for: 1)
+    bench.ask("c", timeout: 9)
+    bench.end(1)
+    bench.ask("short")
+    bench.end(2)
+    #expect(bench.keys == ["a", "b", "short"])
+  }
+
+  @Test func `Slow handlers that sometimes time out aren't taken for a queue`() {
+    var bench = Bench()
+    var ends: [Int: [Int]] = [:]
+    for tick in 1...100 {
+      for number in ends[tick] ?? [] { bench.end(number) }
+      bench.ask("\(tick)", timeout: 3)
+      ends[tick + (tick == 1 ? 1 : 20..<35 ~= tick ? 40 : 22), default: []].append(tick)
+      #expect(bench.started.count == tick)
+      bench.run(for: 0.1)
+    }
+  }
+
+  @Test func `A move cancels a handler that only waits at once`() {
+    var bench = Bench()
+    bench.ask("a", timeout: 30)
+    bench.update { [poll = bench.started[0]] in $0.markOnlyWaiting(poll, now: $1) }
+    bench.update { $0.drain(shard: 0, within: .seconds(10), now: $1) }
+    bench.run(for: 0)
+    bench.end(1, throwing: true)
+    #expect(bench.log == ["cancel 1", "unload"])
+  }
+
   @Test func `A late handler isn't stuck while those of its age still return`() {
     var bench = Bench()
     for _ in 1...4 { bench.ask("a") }

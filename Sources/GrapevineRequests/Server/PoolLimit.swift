@@ -2,9 +2,9 @@ import GrapevineCore
 
 /// Limits the handlers once they time out in a queue of their own, such as a connection pool's.
 ///
-/// Such a queue leaves three facts, in this order. Handlers were quick. More handlers were slow.
-/// Many more now time out, one after the other. Long polls, stuck keys and a stalled database all
-/// lack one of them.
+/// Such a queue leaves three facts, in this order. Handlers took a quarter of their timeout. More
+/// handlers took most of it. Twice as many now time out, one after the other. Long polls, slow
+/// requests, stuck keys and a stalled database all lack one of them.
 struct PoolLimit: Sendable {
   struct Run {
     /// The number of other handlers that were working at the start.
@@ -20,8 +20,9 @@ struct PoolLimit: Sendable {
 
   /// The most handlers that should work at once, or nil without overload.
   private(set) var limit: Int?
-  /// The concurrency of the latest quick handler.
-  private var quickConcurrency: Int?
+  /// The lowest concurrency of the first fact; any quicker handler refutes it.
+  private var baseline: Int?
+  /// Whether the last handler that returned in time showed the second fact.
   private var hasSlowedDown: Bool = false
   /// The number of timeouts since a handler last returned in time.
   private var timeoutCount: Int = 0
@@ -40,8 +41,10 @@ struct PoolLimit: Sendable {
   mutating func recordReturn(_ run: Run, now: Instant) {
     if run.time < run.timeout {
       timeoutCount = 0
-      if run.isQuick { quickConcurrency = run.concurrency }
-      hasSlowedDown = run.concurrency > quickConcurrency ?? .max
+      if run.isQuick {
+        baseline = run.time < run.timeout.quarter ? nil : min(baseline ?? .max, run.concurrency)
+      }
+      hasSlowedDown = run.time > run.timeout / 3 * 2 && run.concurrency > baseline ?? .max
     }
     if Mutation.serviceShedsSlowCalls.isEnabled, !run.isQuick { begin(1, after: run, now: now) }
     guard let limit else { return }
@@ -56,10 +59,9 @@ struct PoolLimit: Sendable {
     // A handler that had little time left proves nothing.
     guard !run.isQuick else { return }
     if let limit { return adjust(limit, to: run) }
-    guard hasSlowedDown, let quickConcurrency, run.concurrency > quickConcurrency * 3 / 2 + 1
-    else { return }
+    guard hasSlowedDown, let baseline, run.concurrency > 2 * baseline else { return }
     timeoutCount += 1
-    if timeoutCount >= Self.timeoutThreshold { begin(quickConcurrency + 1, after: run, now: now) }
+    if timeoutCount >= Self.timeoutThreshold { begin(baseline + 1, after: run, now: now) }
   }
 
   mutating func recordRefusal(timeout: TimeAmount, now: Instant) {

@@ -78,6 +78,8 @@ extension Server {
       recordTimeout(of: request)
       if rules.overtime == .zero || request.onlyWaits { cancel(number) }
     }
+    // A handler that only waits can go on waiting at the next holder.
+    if request.onlyWaits, evictedAt < .never { cancel(number) }
     if now >= evictedAt {
       cancel(number)
       leaveShard(request, isHalfDone: true)

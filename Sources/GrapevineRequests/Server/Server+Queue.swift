@@ -16,8 +16,11 @@ extension Server {
   mutating func startQueued() {
     while !queue.isEmpty, hasRoomToRun, var job = queue.first.flatMap({ requests[$0]?.job }) {
       let isWorthIt = queue.shedder.admits(job.call, now: now) || !shedsLoad
-      // The newest call has the most time left, whatever its timeout.
-      if isWorthIt, isOverloaded { job = queue.last.flatMap { requests[$0]?.job } ?? job }
+      if isWorthIt, expiredTimeout > .zero, let newest = queue.last.flatMap({ requests[$0]?.job }),
+        wouldExpire(newest)
+      {
+        job = newest
+      }
       leaveLine(job)
       if !isWorthIt || now >= job.call.deadline {
         pool.recordRefusal(timeout: job.call.timeout, now: now)
@@ -29,14 +32,16 @@ extension Server {
         endTurn(job)
       }
     }
-    if queue.isEmpty { isQueueTooLong = false }
+    if queue.isEmpty { expiredTimeout = .zero }
   }
 
   /// Puts a request into the line for a stage.
   mutating func hold(_ job: Job, as stage: OpenRequest.Stage) {
     change(job.number) { $0.stage = stage }
     changeLine(stage, of: job) { $0.append(job.number) }
-    let hasMargin = stage == .awaitingShard || stage == .awaitingRoom && isOverloaded
+    let hasMargin =
+      stage == .awaitingShard
+      || stage == .awaitingRoom && (pool.limit != nil && shedsLoad || wouldExpire(job))
     let margin = hasMargin ? min(job.call.timeout.eighth, Self.refusalMargin) : .zero
     deadlines.set(job.call.deadline - margin, for: job.number)
   }
@@ -53,7 +58,7 @@ extension Server {
     recordTimeout(of: job, in: open.stage)
     leaveLine(job)
     if open.stage == .awaitingRoom {
-      isQueueTooLong = true
+      expiredTimeout = max(expiredTimeout, job.call.timeout)
       pool.recordRefusal(timeout: job.call.timeout, now: now)
     }
     if open.stage == .awaitingShard, let shard = job.request?.shard {
@@ -88,7 +93,10 @@ extension Server {
 
   var shedsLoad: Bool { rules.shedsLoad && !Mutation.serviceNeverSheds.isEnabled }
 
-  private var isOverloaded: Bool { shedsLoad && (isQueueTooLong || pool.limit != nil) }
+  /// Returns whether a call with about this one's timeout has expired in the queue.
+  private func wouldExpire(_ job: Job) -> Bool {
+    shedsLoad && job.call.timeout.half < expiredTimeout
+  }
 
   /// Handlers that don't count as working are limited like waiting requests.
   private var hasRoomToRun: Bool {

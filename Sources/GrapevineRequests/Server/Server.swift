@@ -1,6 +1,6 @@
 package import GrapevineCore
 
-/// The state machine that decides when the handlers of one topic start, and when they are cancelled.
+/// The state machine that starts, refuses and cancels the requests of one topic.
 ///
 /// It has no task, clock or mutex. After each input, the driver calls ``takeActions()``.
 /// ``nextDeadline`` says when to call ``advance(to:)``.
@@ -15,8 +15,8 @@ package struct Server: Sendable {
   var gates: [ShardGate]
   var turns: [UInt64: KeyTurn] = [:]
   var queue: Line = Line()
-  /// Whether a call has expired in the queue since it was last empty.
-  var isQueueTooLong: Bool = false
+  /// The longest timeout that has expired in the queue since it was last empty.
+  var expiredTimeout: TimeAmount = .zero
   var pool: PoolLimit = PoolLimit()
   /// The start and the end of the last handler that returned by itself after its timeout.
   var lastLateRun: Range<Instant>?

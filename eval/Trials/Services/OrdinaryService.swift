@@ -113,7 +113,8 @@ package struct OrdinaryService: Sendable {
 
   /// Whether each request has ample time, even if its shard moves.
   var isComfortable: Bool {
-    trouble == nil && largeLoadTime == nil && mix.poll + mix.report + impatientPercent == 0
+    shardCount != nil && trouble == nil && largeLoadTime == nil
+      && mix.poll + mix.report + impatientPercent == 0
       && poolSize == nil && !(ordersKeys && hotKeyPercent + mix.nested > 0)
       && timeout >= .seconds(3) && loadTime <= .milliseconds(200)
   }

@@ -75,7 +75,8 @@ extension ServiceTrial {
     )
     report.usefulPercent = percent
     // Until the first timeout, the pools take in three timeouts' worth of work that will be late.
-    let least = service.concurrencyLimit != nil ? 90 : service.timeout <= .seconds(3) ? 60 : 40
+    let possible = 100 - Int(service.timeout * 300 / ServiceTraffic.overloadLength)
+    let least = service.concurrencyLimit != nil ? 90 : min(60, max(40, possible - 20))
     if percent < least || report.reloadCount > 0 {
       fail(.capacity, 0, "\(percent) % of the capacity, and \(report.reloadCount) reloads")
     }

@@ -159,7 +159,11 @@ extension SimulatedServer {
     leaveTurn(number)
     guard let run = runs.removeValue(forKey: number) else { return }
     let isValid = succeeds && (run.job.request == nil || server.isInShard(number))
-    if worker.now < run.job.call.deadline {
+    if case .poll = trial.requests[run.index].work, trial.service.declaresPolls, !succeeds {
+      // The program has said that this run counts for nothing.
+      trial.requests[run.index].runCount -= 1
+      if worker.now < run.job.call.deadline { caller.respond(.noListener, to: run.job.call) }
+    } else if worker.now < run.job.call.deadline {
       let response = isValid ? ShardReply.answer([]).response : .failure(HandlerError())
       caller.respond(response, to: run.job.call)
     }

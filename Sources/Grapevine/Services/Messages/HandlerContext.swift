@@ -26,6 +26,19 @@ final class HandlerContext: Sendable {
   /// The depth of the task's questions about keys.
   var nextDepth: UInt8 { job == nil ? ShardRequest.unloadDepth : awaitedJob?.nextDepth ?? 0 }
 
+  /// The requests that wait for the current task's calls while they have their keys' turns.
+  var chain: CallChain? {
+    withUnsafeCurrentTask { $0?.unownedTaskExecutor } == nil ? nil : job?.chain
+  }
+
+  /// Returns the executor preference that marks a handler's task, if it has turns to lend.
+  ///
+  /// The handler waits for its child tasks, but maybe not for a new `Task`. Both inherit task-local
+  /// values, but only child tasks inherit this preference.
+  static func marker(for job: Job) -> (any TaskExecutor)? {
+    job.chain.isEmpty ? nil : globalConcurrentExecutor
+  }
+
   /// Lets the node leave without waiting for the handler.
   func abandon() {
     if let job { responder.update { $0.abandon(job.number, now: $1) } }

@@ -96,7 +96,7 @@ struct MessageSender: Sendable {
       return await hub.messages.result(of: message, for: group, on: runtime)
     }
     message.isNested = handler.awaitedJob != nil
-    if let chain = handler.job?.chain {
+    if let chain = handler.chain {
       message.context = chain.context(withTrace: message.context)
     }
     let isAboutKey = if case .shard = message.target { true } else { false }

@@ -148,7 +148,9 @@ extension Responder {
       let isSkipped = !state.skipped.isEmpty && state.skipped.remove(job.number) != nil
       let handler =
         isSkipped ? nil : handler ?? job.request.flatMap { state.shards[$0.shard]?.handler }
-      state.tasks[job.number] = Task { await answer(job, with: handler) }
+      state.tasks[job.number] = Task(executorPreference: HandlerContext.marker(for: job)) {
+        await self.answer(job, with: handler)
+      }
     }
     state.unstarted.removeAll(keepingCapacity: true)
   }

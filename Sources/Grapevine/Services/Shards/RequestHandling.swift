@@ -15,13 +15,14 @@ public struct RequestHandling<Request: Sendable>: Sendable {
   /// Whether a key's requests run one at a time, in the order of their arrival.
   ///
   /// A handler can still ask its own key, also through other keys. That request runs while the
-  /// handler waits for it.
+  /// handler waits for it. A request from a new `Task` waits until the handler has returned.
   public var ordersKeys: Bool
 
   /// Returns whether a request's handler changes nothing and only waits, as a long poll does.
   ///
   /// Such a handler is cancelled at its caller's timeout, and its shard stays loaded. It doesn't
-  /// hold up its key's later requests.
+  /// hold up its key's later requests. When the shard moves, the handler is cancelled, and
+  /// the request starts again on the next holder.
   public var onlyWaits: @Sendable (Request) -> Bool
 
   /// Creates the settings; each is off by default.

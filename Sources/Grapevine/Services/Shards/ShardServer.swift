@@ -147,8 +147,8 @@ extension ShardServer {
       let bytes = try program.question.base.answer.encode(answer, for: ring.prefix)
       response = ShardReply.answer(bytes).response
     } catch {
-      // The end of a wait is no failure, and nobody gets this response.
-      guard !onlyWaits || MonotonicClock.now() < job.call.deadline else { return .accepted }
+      // A wait that was cut short has changed nothing, so the caller may ask the next holder.
+      guard !onlyWaits || !Task.isCancelled else { return .noListener }
       response = .failure(error)
     }
     guard lock.isHeld, responder.read({ $0.isInShard(job.number) }) else {

@@ -54,6 +54,26 @@ import Testing
     }
   }
 
+  @Test func `A handler lends its turn to a child task, but not to a new task`() async throws {
+    let steps = Locked<[Int]>([])
+    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+      cluster.run { node in
+        try await node.serve(service, handling: .init(ordersKeys: true)) { _ in
+        } answer: { _, key, step in
+          defer { steps.withLock { $0.append(step) } }
+          guard step == 2 else { return step }
+          Task { try await node.ask(service, 3, key: key, timeout: testTimeout) }
+          try await cluster.until(timeout: testTimeout) { node.messageMetrics.callsIn >= 2 }
+          async let inner = node.ask(service, 1, key: key, timeout: testTimeout)
+          return try await inner
+        }
+      }
+      _ = try await cluster.nodes[0].ask(service, 2, key: "k", timeout: testTimeout)
+      try await cluster.until(timeout: testTimeout) { steps.withLock { $0.count == 3 } }
+      #expect(steps.withLock { $0 } == [1, 2, 3])
+    }
+  }
+
   @Test func `A poll that times out is cancelled quietly, and its shard stays loaded`() async throws
   {
     let endCount = Locked(0)
