@@ -13,7 +13,8 @@ package final class Locked<Value>: @unchecked Sendable {
   private let mutex: UnsafeMutablePointer<pthread_mutex_t>
   /// The condition variable, created by the first thread that waits; most locks never need it.
   private var condition: UnsafeMutablePointer<pthread_cond_t>?
-  @usableFromInline var value: Value
+  /// The mutex makes each access exclusive, so the runtime needn't check that.
+  @usableFromInline @exclusivity(unchecked) var value: Value
 
   /// Creates a lock that protects `value`.
   package init(_ value: sending Value) {

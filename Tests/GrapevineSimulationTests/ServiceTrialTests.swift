@@ -40,6 +40,17 @@ import Testing
     #expect(report.failureCount == 0)
   }
 
+  @Test(.slow, arguments: [4, 7, 12])
+  func `busy plain handlers go on answering when their database slows down`(factor: Int) throws {
+    let report = try run {
+      ($0.serverCount, $0.shardCount, $0.poolSize) = (1, nil, 1)
+      ($0.rate, $0.timeout) = (100, .seconds(1))
+      $0.trouble = .slowDatabase(factor: factor, length: .seconds(30))
+    }
+    // The pool can answer 250 requests before it slows down.
+    #expect(report.requestCount - report.failureCount > 250 + 1_500 / factor / 2)
+  }
+
   @Test func `a large shard is loaded once`() throws {
     let report = try run { ($0.rate, $0.largeLoadTime) = (1, .seconds(22)) }
     #expect(report.loadCount == 16 && report.startupTime < .seconds(26))

@@ -5,6 +5,9 @@ import GrapevineCore
 /// Such a queue leaves three facts, in this order. Handlers took a quarter of their timeout. More
 /// handlers took most of it. Twice as many now time out, one after the other. Long polls, slow
 /// requests, stuck keys and a stalled database all lack one of them.
+///
+/// The third fact is enough if the handlers fill all places, and are cancelled at their timeouts.
+/// Their queries may go on, so the handlers that take their places would lengthen the queue.
 struct PoolLimit: Sendable {
   struct Run {
     /// The number of other handlers that were working at the start.
@@ -26,6 +29,7 @@ struct PoolLimit: Sendable {
   private var hasSlowedDown: Bool = false
   /// The number of timeouts since a handler last returned in time.
   private var timeoutCount: Int = 0
+  private var lastQuickStart: Instant = .zero
   private var helpsUntil: Instant = .zero
   private var isNeededUntil: Instant = .zero
 
@@ -42,6 +46,7 @@ struct PoolLimit: Sendable {
     if run.time < run.timeout {
       timeoutCount = 0
       if run.isQuick {
+        lastQuickStart = max(lastQuickStart, now - run.time)
         baseline = run.time < run.timeout.quarter ? nil : min(baseline ?? .max, run.concurrency)
       }
       hasSlowedDown = run.time > run.timeout / 3 * 2 && run.concurrency > baseline ?? .max
@@ -55,11 +60,19 @@ struct PoolLimit: Sendable {
     adjust(limit, to: run)
   }
 
-  mutating func recordTimeout(_ run: Run, now: Instant) {
-    // A handler that had little time left proves nothing.
-    guard !run.isQuick else { return }
-    if let limit { return adjust(limit, to: run) }
-    guard hasSlowedDown, let baseline, run.concurrency > 2 * baseline else { return }
+  /// Records a timeout; `places` is the stated limit if the handler is cancelled, and else nil.
+  mutating func recordTimeout(_ run: Run, places: Int?, now: Instant) {
+    // A handler that had little time left proves nothing, nor does one that others have overtaken.
+    guard !run.isQuick, lastQuickStart <= now - run.time else { return }
+    if let limit {
+      // The queries of cancelled handlers may still fill the queue.
+      if places != nil { helpsUntil = max(helpsUntil, now.advanced(by: 4 * run.timeout)) }
+      return adjust(limit, to: run)
+    }
+    let isReplaced = run.concurrency + 1 >= places ?? .max
+    guard let baseline = isReplaced ? run.concurrency / 4 : hasSlowedDown ? baseline : nil,
+      run.concurrency > 2 * baseline
+    else { return }
     timeoutCount += 1
     if timeoutCount >= Self.timeoutThreshold { begin(baseline + 1, after: run, now: now) }
   }

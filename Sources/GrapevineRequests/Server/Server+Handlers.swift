@@ -99,7 +99,9 @@ extension Server {
     guard !request.onlyWaits else { return }
     recordTimeout(of: request.job, in: .awaitingTurn)
     recordTimeout(of: request.job, in: .awaitingRoom)
-    if request.isWorking { pool.recordTimeout(request.run(until: now), now: now) }
+    guard request.isWorking else { return }
+    let places = rules.shardCount == nil ? rules.runLimit : nil
+    pool.recordTimeout(request.run(until: now), places: places, now: now)
   }
 
   private func stuckTime(of request: OpenRequest) -> Instant {
