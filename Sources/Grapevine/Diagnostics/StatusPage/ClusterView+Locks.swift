@@ -67,7 +67,7 @@ extension ClusterView {
     json.add("isMember", ring.membership != nil)
     json.add("members", each: Array(members.indices)) { json, index in
       json.add("name", members[index].id.name)
-      json.add("state", members[index].stateName)
+      json.add("state", members[index].stateName(lockCount: ring.history.heldCount(at: index)))
       json.add("lockCount", ring.history.heldCount(at: index))
       json.add("listsAll", members[index].header?.isTruncated == false)
     }
@@ -103,10 +103,11 @@ extension RingMonitor.Ring {
 }
 
 extension RingMember {
-  fileprivate var stateName: String {
+  fileprivate func stateName(lockCount: Int) -> String {
     if isLeaving { return "leaving" }
     if header?.isWithdrawn == true { return "stopped" }
     if failsToLoad { return "failing" }
+    if lockCount > 0, header?.shardCount != 0, header?.loadSeconds == 0 { return "loading" }
     return header?.isReady == false ? "waiting" : "ready"
   }
 }

@@ -41,6 +41,22 @@ import Testing
     try await shows(c, "/locks", #""state":"held","holder":"b","next":null,"since":1"#)
   }
 
+  @Test func `A server isn't shown as ready before it has loaded a shard`() async throws {
+    let node = try makePage("a")
+    let (release, releaser) = AsyncStream<Void>.makeStream()
+    let serving = Task {
+      try await node.serve(
+        ClusterQuestion<String, String>("carts").sharded(into: 1),
+        load: { _ in for await _ in release {} },
+        answer: { _, _, text in text }
+      )
+    }
+    defer { serving.cancel() }
+    try await shows(node, "/locks", #"{"name":"a","state":"loading","lockCount":1"#)
+    releaser.finish()
+    try await shows(node, "/locks", #"{"name":"a","state":"ready","lockCount":1"#)
+  }
+
   @Test func `Only ring members show lock key names, and rings don't add to the key count`()
     async throws
   {
