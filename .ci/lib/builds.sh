@@ -59,7 +59,7 @@ build_optimized() {
 
 # Users' programs on today's library. They are copied, because older examples have the same names.
 build_consumers() {
-  local programs=(Worker Members Messengers Correspondent Fenced)
+  local programs=(Worker Members Messengers Correspondent Fenced Sharder)
   TRACED=1 build_programs "$PWD" .build "${programs[@]}"
   built --package-path Tests/Consumer --scratch-path .build "${another_package[@]}" \
     --product ShardWorker

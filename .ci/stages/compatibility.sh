@@ -32,6 +32,7 @@ its_packets_are_read() {
 build_and_compare() {
   local messaging=(Correspondent Fenced)
   [[ $version != 0.1.0 ]] || messaging=(Bystanders)
+  [[ $version == 0.[123].0 ]] || messaging+=(Sharder)
   git cat-file -e "$commit^{commit}" || fail "$commit is missing: run git fetch --unshallow"
   mkdir -p "$source"
   git archive "$commit" | tar -x -C "$source"
@@ -59,6 +60,8 @@ its_nodes_work_with_ours() {
     timeout 600 python3 -B Tests/Scenes/fencing.py "$consumers/Fenced" "$old/Fenced"
     timeout 300 "$old/Correspondent" first | timeout 300 "$consumers/Correspondent" second
   fi
+  [[ $version == 0.[123].0 ]] ||
+    timeout 120 "$old/Sharder" first | timeout 120 "$consumers/Sharder" second
 }
 
 # Runs a command for each release.

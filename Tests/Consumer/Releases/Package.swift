@@ -4,8 +4,8 @@ import PackageDescription
 // Programs for clusters of two releases. `.ci/run compatibility` builds them against this
 // repository, and against each earlier release, whose folder it names in GRAPEVINE.
 let programs = [
-  "Bystanders", "Correspondent", "Fenced", "Flooder", "Members", "Messengers", "Worker", "Writers",
-  "Zoned",
+  "Bystanders", "Correspondent", "Fenced", "Flooder", "Members", "Messengers", "Sharder", "Worker",
+  "Writers", "Zoned",
 ]
 let files = programs.map { $0.lowercased() + ".swift" }
 
