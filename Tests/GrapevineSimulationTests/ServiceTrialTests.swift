@@ -47,8 +47,30 @@ import Testing
       ($0.rate, $0.timeout) = (100, .seconds(1))
       $0.trouble = .slowDatabase(factor: factor, length: .seconds(30))
     }
-    // The pool can answer 250 requests before it slows down.
-    #expect(report.requestCount - report.failureCount > 250 + 1_500 / factor / 2)
+    // The pool answers about 230 requests before it slows down.
+    #expect(report.requestCount - report.failureCount > 230 + 1_500 / factor / 2)
+  }
+
+  @Test(.slow, arguments: [nil, 16], [(50, 400), (20, 500), (12, 1_000)])
+  func `long handlers recover from a stall or a burst`(shardCount: Int?, load: (Int, UInt64)) throws
+  {
+    let report = try run {
+      ($0.serverCount, $0.shardCount, $0.timeout) = (1, shardCount, .seconds(2))
+      ($0.rate, $0.queryTime, $0.hasEvenQueries) = (load.0 / 2, .milliseconds(load.1), true)
+      $0.poolSize = shardCount == nil ? nil : 20
+      $0.trouble = shardCount == nil ? .stalledDatabase(length: .seconds(6)) : .burst(150)
+    }
+    #expect(report.failureCount > 0 && report.lastFailure < .seconds(15))
+  }
+
+  @Test(.slow, arguments: [5, 80])
+  func `quick requests don't hide an overloaded pool`(percent: Int) throws {
+    let report = try run {
+      ($0.serverCount, $0.poolSize, $0.trouble) = (1, 4, .overload)
+      ($0.timeout, $0.queryTime) = (.seconds(2), .milliseconds(100))
+      ($0.mix.memory, $0.memoryTime) = (percent, .milliseconds(5))
+    }
+    #expect(try #require(report.usefulPercent) >= 60)
   }
 
   @Test func `a large shard is loaded once`() throws {

@@ -29,8 +29,8 @@ struct OpenRequest: Sendable {
     stage == .running && callCount == 0 && !onlyWaits && !isCancelled && !isAbandoned
   }
 
-  func run(until now: Instant) -> PoolLimit.Run {
-    PoolLimit.Run(concurrency: concurrency, time: now.since(startedAt), timeout: job.call.timeout)
+  func run(until now: Instant) -> HandlerRun {
+    HandlerRun(concurrency: concurrency, time: now.since(startedAt), timeout: job.call.timeout)
   }
 }
 

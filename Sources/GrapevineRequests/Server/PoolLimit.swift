@@ -1,94 +1,77 @@
 import GrapevineCore
 
-/// Limits the handlers once they time out in a queue of their own, such as a connection pool's.
+/// Limits the handlers after ``PoolEvidence`` has found that they time out in a queue.
 ///
-/// Such a queue leaves three facts, in this order. Handlers took a quarter of their timeout. More
-/// handlers took most of it. Twice as many now time out, one after the other. Long polls, slow
-/// requests, stuck keys and a stalled database all lack one of them.
-///
-/// The third fact is enough if the handlers fill all places, and are cancelled at their timeouts.
-/// Their queries may go on, so the handlers that take their places would lengthen the queue.
+/// The limit grows in rounds, and shrinks only if more handlers have done worse. So it can't hold
+/// back a service that has recovered.
 struct PoolLimit: Sendable {
-  struct Run {
-    /// The number of other handlers that were working at the start.
-    let concurrency: Int
-    let time: TimeAmount
-    let timeout: TimeAmount
-
-    var isQuick: Bool { time <= timeout.half }
-
-    /// The number of handlers that a queue would pass in two fifths of the timeout.
-    var fittingCount: UInt64 { timeout / 5 * 2 * (concurrency + 1) / max(time, .nanoseconds(1)) }
+  /// The handlers that started within an eighth of the timeout.
+  private struct Round {
+    var closesAt: Instant = .never
+    var open: Set<Int> = []
+    var counts: (started: Int, timedOut: Int, peak: Int) = (0, 0, 1)
+    var slowest: TimeAmount = .nanoseconds(1)
   }
 
-  /// The most handlers that should work at once, or nil without overload.
-  private(set) var limit: Int?
-  /// The lowest concurrency of the first fact; any quicker handler refutes it.
-  private var baseline: Int?
-  /// Whether the last handler that returned in time showed the second fact.
-  private var hasSlowedDown: Bool = false
-  /// The number of timeouts since a handler last returned in time.
-  private var timeoutCount: Int = 0
-  private var lastQuickStart: Instant = .zero
-  private var helpsUntil: Instant = .zero
-  private var isNeededUntil: Instant = .zero
+  /// The most handlers that should work at once.
+  private(set) var count: Int
+  /// The timeout of the calls that have shown the queue.
+  private let timeout: TimeAmount
+  private var round: Round = Round()
+  private var previousSlowest: TimeAmount = .zero
+  private let expiresAt: Instant
+  private var isNeededUntil: Instant
 
-  /// A handler that takes less has answered from memory, and says nothing about a queue.
-  static var memoryTime: TimeAmount { .milliseconds(1) }
-  /// How many timeouts in a row begin the limit.
-  private static var timeoutThreshold: Int { 4 }
+  private static var minimum: Int { 2 }
+  /// The most that a round multiplies the limit by.
+  private static var growthLimit: Int { 8 }
+  /// The number of timeouts after which the queue has to be found again.
+  private static var lifetime: Int { 30 }
 
-  /// When the limit ends, unless calls go on failing and handlers are quick under it.
-  var endsAt: Instant { limit == nil ? .never : min(helpsUntil, isNeededUntil) }
+  init(count: Int, timeout: TimeAmount, now: Instant) {
+    (self.count, self.timeout) = (count, timeout)
+    expiresAt = now.advanced(by: Self.lifetime * timeout)
+    isNeededUntil = now.advanced(by: 2 * timeout)
+  }
 
-  /// Records a handler that has returned by itself, in time or not.
-  mutating func recordReturn(_ run: Run, now: Instant) {
-    if run.time < run.timeout {
-      timeoutCount = 0
-      if run.isQuick {
-        lastQuickStart = max(lastQuickStart, now - run.time)
-        baseline = run.time < run.timeout.quarter ? nil : min(baseline ?? .max, run.concurrency)
-      }
-      hasSlowedDown = run.time > run.timeout / 3 * 2 && run.concurrency > baseline ?? .max
+  /// When the limit ends, unless calls go on failing.
+  var endsAt: Instant { min(expiresAt, isNeededUntil) }
+
+  mutating func recordRefusal(now: Instant) { isNeededUntil = now.advanced(by: 2 * timeout) }
+
+  mutating func recordStart(of job: Job, concurrency: Int, now: Instant) {
+    endRoundIfDone(now: now)
+    // A long poll would hold up the round.
+    guard job.call.timeout <= 2 * timeout, now < round.closesAt else { return }
+    round.closesAt = min(round.closesAt, now.advanced(by: timeout.eighth))
+    round.open.insert(job.number)
+    round.counts.started += 1
+    round.counts.peak = max(round.counts.peak, concurrency + 1)
+  }
+
+  /// Records that a handler has returned, has timed out, or only waits.
+  mutating func recordEnd(of request: OpenRequest, hasTimedOut: Bool, now: Instant) {
+    guard round.open.remove(request.job.number) != nil else { return }
+    if request.isWorking, case let time = now.since(request.startedAt) {
+      round.slowest = max(round.slowest, time)
+      if hasTimedOut, time > timeout.half { round.counts.timedOut += 1 }
     }
-    if Mutation.serviceShedsSlowCalls.isEnabled, !run.isQuick { begin(1, after: run, now: now) }
-    guard let limit else { return }
-    // The handlers from before the limit must leave the queue before any can be quick.
-    if run.isQuick || run.concurrency > limit {
-      helpsUntil = max(helpsUntil, now.advanced(by: 4 * run.timeout))
+    endRoundIfDone(now: now)
+  }
+
+  private mutating func endRoundIfDone(now: Instant) {
+    guard round.open.isEmpty, now >= round.closesAt else { return }
+    let (slowest, counts) = (round.slowest, exchange(&round, with: Round()).counts)
+    let isSlower = slowest > previousSlowest + previousSlowest.tenth
+    previousSlowest = slowest
+    if 8 * counts.timedOut > counts.started {
+      count = max(Self.minimum, count / 2)
+    } else if isSlower, slowest > timeout.tenth * 6 {
+      count = max(Self.minimum, count * 4 / 5)
+    } else {
+      // Even if all of their time was a queue, so many handlers would take half of the timeout.
+      let safeCount = Int(clamping: timeout.half * counts.peak / slowest)
+      count = max(count, (counts.peak * 5 + 3) / 4, min(safeCount, Self.growthLimit * counts.peak))
     }
-    adjust(limit, to: run)
-  }
-
-  /// Records a timeout; `places` is the stated limit if the handler is cancelled, and else nil.
-  mutating func recordTimeout(_ run: Run, places: Int?, now: Instant) {
-    // A handler that had little time left proves nothing, nor does one that others have overtaken.
-    guard !run.isQuick, lastQuickStart <= now - run.time else { return }
-    if let limit {
-      // The queries of cancelled handlers may still fill the queue.
-      if places != nil { helpsUntil = max(helpsUntil, now.advanced(by: 4 * run.timeout)) }
-      return adjust(limit, to: run)
-    }
-    let isReplaced = run.concurrency + 1 >= places ?? .max
-    guard let baseline = isReplaced ? run.concurrency / 4 : hasSlowedDown ? baseline : nil,
-      run.concurrency > 2 * baseline
-    else { return }
-    timeoutCount += 1
-    if timeoutCount >= Self.timeoutThreshold { begin(baseline + 1, after: run, now: now) }
-  }
-
-  mutating func recordRefusal(timeout: TimeAmount, now: Instant) {
-    isNeededUntil = max(isNeededUntil, now.advanced(by: 2 * timeout))
-  }
-
-  private mutating func begin(_ limit: Int, after run: Run, now: Instant) {
-    self.limit = limit
-    helpsUntil = now.advanced(by: 4 * run.timeout)
-    recordRefusal(timeout: run.timeout, now: now)
-  }
-
-  private mutating func adjust(_ limit: Int, to run: Run) {
-    if run.isQuick, run.fittingCount > limit { self.limit = limit + 1 }
-    if !run.isQuick, run.fittingCount < limit { self.limit = max(1, limit - 1) }
   }
 }

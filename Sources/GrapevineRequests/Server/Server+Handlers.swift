@@ -5,6 +5,8 @@ package import GrapevineCore
 extension Server {
   /// How long after its caller's timeout a handler counts as stuck, at the least.
   package static var stuckThreshold: TimeAmount { .seconds(1) }
+  /// A handler that takes less has answered from memory, and says nothing about a queue.
+  private static var memoryTime: TimeAmount { .milliseconds(1) }
 
   /// Ends a request; `time` is how long the handler's own code took, without waits for a thread.
   package mutating func handleEnd(of number: Int, time: TimeAmount, hasThrown: Bool, now: Instant) {
@@ -12,9 +14,13 @@ extension Server {
       guard let request = server.requests[number] else { return }
       let now = server.now
       if now >= request.job.call.deadline { server.recordTimeout(of: request) }
-      if request.isWorking, time >= PoolLimit.memoryTime {
-        server.pool.recordReturn(request.run(until: now), now: now)
+      server.pool?.recordEnd(of: request, hasTimedOut: false, now: now)
+      if request.isWorking, time >= Self.memoryTime, case let run = request.run(until: now) {
+        if now < request.job.call.deadline { server.evidence.recordReturn(run, now: now) }
         if request.hasTimedOut { server.lastLateRun = request.startedAt..<now }
+        if Mutation.serviceShedsSlowCalls.isEnabled, !run.isQuick {
+          server.limit(to: 1, after: run)
+        }
       }
       server.remove(request.job)
       // The handler may have changed the storage, but not the memory.
@@ -32,7 +38,9 @@ extension Server {
     withInput(now) { server in
       server.change(job.number) { $0.onlyWaits = true }
       server.endTurn(job)
-      if let request = server.requests[job.number] { server.checkHandler(request) }
+      guard let request = server.requests[job.number] else { return }
+      server.pool?.recordEnd(of: request, hasTimedOut: false, now: server.now)
+      server.checkHandler(request)
     }
   }
 
@@ -51,6 +59,7 @@ extension Server {
 
 extension Server {
   mutating func start(_ job: Job) {
+    pool?.recordStart(of: job, concurrency: counts.working, now: now)
     change(job.number) { [now, working = counts.working] in
       ($0.stage, $0.startedAt, $0.concurrency) = (.running, now, working)
       $0.isInShard = job.request != nil
@@ -99,9 +108,17 @@ extension Server {
     guard !request.onlyWaits else { return }
     recordTimeout(of: request.job, in: .awaitingTurn)
     recordTimeout(of: request.job, in: .awaitingRoom)
-    guard request.isWorking else { return }
-    let places = rules.shardCount == nil ? rules.runLimit : nil
-    pool.recordTimeout(request.run(until: now), places: places, now: now)
+    pool?.recordEnd(of: request, hasTimedOut: true, now: now)
+    guard request.isWorking, pool == nil else { return }
+    let (run, places) = (request.run(until: now), rules.shardCount == nil ? rules.runLimit : nil)
+    if let count = evidence.recordTimeout(run, places: places, now: now) {
+      limit(to: count, after: run)
+    }
+  }
+
+  private mutating func limit(to count: Int, after run: HandlerRun) {
+    guard shedsLoad else { return }
+    (pool, evidence) = (PoolLimit(count: count, timeout: run.timeout, now: now), PoolEvidence())
   }
 
   private func stuckTime(of request: OpenRequest) -> Instant {

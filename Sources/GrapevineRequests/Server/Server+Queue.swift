@@ -23,7 +23,7 @@ extension Server {
       }
       leaveLine(job)
       if !isWorthIt || now >= job.call.deadline {
-        pool.recordRefusal(timeout: job.call.timeout, now: now)
+        pool?.recordRefusal(now: now)
         shed(job)
         endTurn(job)
       } else if passGate(job) {
@@ -41,7 +41,7 @@ extension Server {
     changeLine(stage, of: job) { $0.append(job.number) }
     let hasMargin =
       stage == .awaitingShard
-      || stage == .awaitingRoom && (pool.limit != nil && shedsLoad || wouldExpire(job))
+      || stage == .awaitingRoom && (pool != nil || wouldExpire(job))
     let margin = hasMargin ? min(job.call.timeout.eighth, Self.refusalMargin) : .zero
     deadlines.set(job.call.deadline - margin, for: job.number)
   }
@@ -59,7 +59,7 @@ extension Server {
     leaveLine(job)
     if open.stage == .awaitingRoom {
       expiredTimeout = max(expiredTimeout, job.call.timeout)
-      pool.recordRefusal(timeout: job.call.timeout, now: now)
+      pool?.recordRefusal(now: now)
     }
     if open.stage == .awaitingShard, let shard = job.request?.shard {
       let name = ShardRequest.name(ofShard: shard, in: job.call.message.topic)
@@ -101,7 +101,7 @@ extension Server {
   /// Handlers that don't count as working are limited like waiting requests.
   private var hasRoomToRun: Bool {
     let (count, size) = counts.running
-    return counts.working < min(rules.runLimit, shedsLoad ? pool.limit ?? .max : .max)
+    return counts.working < min(rules.runLimit, pool?.count ?? .max)
       && count - counts.working < rules.queueLimit.count
       && (size < rules.queueLimit.size || count < rules.runLimit)
   }

@@ -17,7 +17,8 @@ package struct Server: Sendable {
   var queue: Line = Line()
   /// The longest timeout that has expired in the queue since it was last empty.
   var expiredTimeout: TimeAmount = .zero
-  var pool: PoolLimit = PoolLimit()
+  var evidence: PoolEvidence = PoolEvidence()
+  var pool: PoolLimit?
   /// The start and the end of the last handler that returned by itself after its timeout.
   var lastLateRun: Range<Instant>?
   var deadlines: Deadlines = Deadlines()
@@ -98,7 +99,7 @@ extension Server {
 extension Server {
   package mutating func takeActions() -> [ServerAction] { exchange(&actions, with: []) }
 
-  package var nextDeadline: Instant { min(deadlines.next, pool.endsAt) }
+  package var nextDeadline: Instant { min(deadlines.next, pool?.endsAt ?? .never) }
 
   /// The number of requests whose handlers haven't started.
   package var waitingCount: Int { counts.waiting.count }
@@ -112,7 +113,7 @@ extension Server {
 extension Server {
   mutating func withInput(_ time: Instant, _ body: (inout Self) -> Void) {
     now = max(now, time)
-    if now >= pool.endsAt { pool = PoolLimit() }
+    if now >= pool?.endsAt ?? .never { pool = nil }
     body(&self)
     startQueued()
   }

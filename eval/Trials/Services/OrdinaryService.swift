@@ -25,6 +25,10 @@ package struct OrdinaryService: Sendable {
   package var timeout: TimeAmount = .seconds(10)
   /// The mean time of a query; single ones take up to twice as long.
   package var queryTime: TimeAmount = .milliseconds(20)
+  /// Whether all queries take the same time.
+  package var hasEvenQueries: Bool = false
+  /// How long a request takes that needs no query.
+  package var memoryTime: TimeAmount = .zero
   /// The connections of each server, or nil if queries never wait for each other.
   package var poolSize: Int?
   /// Of a hundred requests, so many are of each kind; the others make one query.
@@ -60,6 +64,7 @@ package struct OrdinaryService: Sendable {
     timeout = .seconds(random.pick(1, 2, 3, 10, 10))
     queryTime = timeout / random.pick(15, 30, 60, 200)
     mix.memory = random.pick(0, 0, 30, 60)
+    defer { chooseTimes(&random) }
     guard random.chance(5, outOf: 6) else {
       chooseOverload(&random)
       return
@@ -77,6 +82,14 @@ package struct OrdinaryService: Sendable {
       .stalledDatabase(length: timeout * random.pick(3, 6, 8, 25) / 10)
     )
     if shardCount != nil { chooseShardTraits(&random) }
+  }
+
+  private mutating func chooseTimes(_ random: inout Xoshiro256) {
+    (hasEvenQueries, memoryTime) = (random.chance(1, outOf: 3), .milliseconds(random.pick(0, 5)))
+    guard hasEvenQueries, trouble != nil, trouble != .overload else { return }
+    // Longer queries, with the same use of the pools.
+    (queryTime, poolSize) = (4 * queryTime, poolSize.map { 4 * $0 })
+    concurrencyLimit = concurrencyLimit.map { 4 * $0 }
   }
 
   private mutating func chooseShardTraits(_ random: inout Xoshiro256) {
@@ -111,6 +124,11 @@ package struct OrdinaryService: Sendable {
   /// The requests that all pools together can handle in a second, rounded up.
   private var capacity: Int? { fullSpacing.map { Int(.seconds(1) / $0) + 1 } }
 
+  /// Whether only the trouble makes requests fail, and no chance afterward.
+  var recovers: Bool {
+    trouble != nil && !hasRollout && mix.poll + mix.report + impatientPercent == 0
+  }
+
   /// Whether each request has ample time, even if its shard moves.
   var isComfortable: Bool {
     shardCount != nil && trouble == nil && largeLoadTime == nil
@@ -138,8 +156,9 @@ package struct OrdinaryService: Sendable {
       "\(serverCount) servers", shardCount.map { "\($0) shards that load in \(text(loadTime))" },
       loaderCount.map { "\($0) loads at once" }, largeLoadTime.map { "one load of \(text($0))" },
       usesMajority ? "a majority" : nil, "trips of \(text(trip))", share(lossPercent, "loss"),
-      "\(rate) requests/s", "timeout \(text(timeout))", "queries of \(text(queryTime))",
-      poolSize.map { "pools of \($0)" }, share(mix.memory, "from memory"),
+      "\(rate) requests/s", "timeout \(text(timeout))",
+      "\(hasEvenQueries ? "even " : "")queries of \(text(queryTime))",
+      poolSize.map { "pools of \($0)" }, share(mix.memory, "from memory in \(text(memoryTime))"),
       share(mix.poll, "\(declaresPolls ? "declared " : "")polls of up to \(text(pollTime))"),
       share(mix.report, "slow"), share(mix.nested, "nested"), share(mix.throwing, "throwing"),
       share(hotKeyPercent, "for one key"), share(impatientPercent, "impatient"),

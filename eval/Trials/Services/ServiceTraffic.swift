@@ -56,6 +56,7 @@ struct ServiceTraffic {
       return roll < 0
     }
     var work = PlannedRequest.Work.query(random.time(below: 2 * service.queryTime))
+    if service.hasEvenQueries { work = .query(service.queryTime) }
     if isAmong(service.mix.memory) {
       work = .memory
     } else if isAmong(service.mix.poll) {

@@ -5,6 +5,7 @@ package import GrapevineSimulation
 extension ServiceTrial {
   enum Guarantee: String {
     case harmlessness = "a service that fails no request without the protection fails none with it"
+    case recovery = "the protection prolongs failures by at most five timeouts"
     case once = "a request is handled at most once"
     case honesty = "a request that counts as not handled never reaches a handler"
     case unload = "handlers run only between a shard's load and its unload"
@@ -23,6 +24,9 @@ extension ServiceTrial {
     let (protected, control) = try (trial.run(), ServiceTrial(service, isProtected: false).run())
     if control.failureCount == 0, protected.failureCount > 0 {
       trial.fail(.harmlessness, 0, "\(protected.failureCount) requests have failed")
+    } else if service.recovers, protected.lastFailure > control.lastFailure + 5 * service.timeout {
+      let time = (protected.lastFailure - control.lastFailure).wholeMilliseconds
+      trial.fail(.recovery, 0, "requests have failed for \(time) ms longer")
     } else if protected.startupTime > control.startupTime {
       trial.fail(.harmlessness, 0, "the start took \(protected.startupTime.wholeMilliseconds) ms")
     }
@@ -47,13 +51,16 @@ extension ServiceTrial {
     guard result.isAnswer else {
       if case .error = request.work, request.runCount > 0 { return }
       simulation.trace?.process(at: now, 0, "request \(index) for key \(request.key): \(result)")
+      report.lastFailure = max(report.lastFailure, offset)
       return report.failureCount += 1
     }
     if case .poll = request.work { return }
     let askedAt = troubleAt.advanced(by: offset) - ServiceTraffic.troubleStart
     report.longestWait = max(report.longestWait, now.since(askedAt))
     if request.timeout < service.timeout { report.impatientAnswerCount += 1 }
-    guard case .query(let time) = request.work else { return }
+    // Under a limit, a request from memory takes the place of a query too.
+    var time = service.concurrencyLimit == nil ? .zero : service.memoryTime
+    if case .query(let length) = request.work { time = length }
     let flood = troubleAt..<troubleAt.advanced(by: ServiceTraffic.overloadLength)
     let part = (now - time..<now).clamped(to: flood)
     usefulTime += part.upperBound.since(part.lowerBound)

@@ -9,6 +9,8 @@ package final class ServiceTrial {
     package var requestCount: Int = 0
     /// The requests without an answer, apart from those whose handlers are meant to throw.
     package var failureCount: Int = 0
+    /// When the last request that has failed was made, from the start of the traffic.
+    package var lastFailure: TimeAmount = .zero
     /// The answered requests among those with the shorter timeout.
     package var impatientAnswerCount: Int = 0
     /// The longest time until an answer, apart from long polls.

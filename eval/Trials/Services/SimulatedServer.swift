@@ -134,7 +134,7 @@ extension SimulatedServer {
   private func work(on job: Job, _ work: PlannedRequest.Work) {
     var doneAt = trial.simulation.now
     switch work {
-    case .memory: break
+    case .memory: doneAt = doneAt.advanced(by: trial.service.memoryTime)
     case .error: return end(job.number, succeeds: false)
     case .query(let time): doneAt = pool.end(ofQuery: time, in: trial)
     case .report(let time): doneAt = doneAt.advanced(by: time)
