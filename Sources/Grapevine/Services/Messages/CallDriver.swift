@@ -6,7 +6,7 @@ import GrapevineRequests
 /// The ``MessageRouter`` keeps it under its mutex, and resumes the tasks after unlocking.
 struct CallDriver {
   /// Gets nil if the task is cancelled first.
-  typealias Waiter = UnsafeContinuation<CallResult?, Never>
+  typealias Waiter = CheckedContinuation<CallResult?, Never>
 
   var caller: Caller = Caller()
   var waiters: [Int: Waiter] = [:]

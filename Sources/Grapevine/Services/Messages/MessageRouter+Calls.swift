@@ -21,7 +21,7 @@ extension MessageRouter {
   {
     let ticket = group?.ticket ?? makeTicket()
     let result = await withTaskCancellationHandler {
-      await withUnsafeContinuation { (waiter: CallDriver.Waiter) in
+      await withCheckedContinuation { (waiter: CallDriver.Waiter) in
         withCaller(on: runtime) { state, engine, now in
           guard !state.hasEnded, !Task.isCancelled else {
             return state.calls.toResume.append((waiter, .cancelled(wasSent: false)))
