@@ -6,6 +6,8 @@ extension Simulation {
   ///
   /// Each chunk gets a random size, so that frames arrive in pieces.
   private static var chunkSizeLimit: Int { 16_384 }
+  /// The delay of a chunk that no retransmission gets through; the engines give up sooner.
+  private static var hangTime: TimeAmount { .seconds(120) }
 
   /// Performs an engine's pending stream actions.
   ///
@@ -57,6 +59,7 @@ extension Simulation {
     guard rules[Link(source: node, target: acceptor)]?.rejectsStreams != true else {
       return transmitChunk(.closed(.refused), handle.reversed, isLocal: true, after: 0)
     }
+    guard rules[Link(source: node, target: acceptor)]?.dropsStreams != true else { return }
     updateStall(handle.connection)
     transmitChunk(.connect, handle, after: transitTime(from: node, to: acceptor, size: 0))
   }
@@ -195,6 +198,7 @@ extension Simulation {
         .send(wireSize, at: time + delay, rate: rate, queueLimit: nil)
       delay = max(delay, (arrival ?? time) - time)
     }
+    if segmentCount > 1, rule?.dropsFullSegments == true { return Self.hangTime.nanoseconds }
     var isLost = false
     for _ in 0..<segmentCount where loss.sample(&random) { isLost = true }
     var timeout = conditions.retransmissionDelay.wholeNanoseconds

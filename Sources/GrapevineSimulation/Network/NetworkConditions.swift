@@ -41,19 +41,27 @@ package struct LinkRule: Sendable, Hashable {
   package var bandwidth: UInt64?
   /// Whether a REJECT rule refuses new connections.
   package var rejectsStreams: Bool
+  /// Whether a DROP rule leaves new connections unanswered.
+  package var dropsStreams: Bool
+  /// Whether a stream hangs at its first full segment, as on a path with a wrong MTU.
+  package var dropsFullSegments: Bool
 
   package init(
     latency: Latency? = nil,
     loss: Ratio? = nil,
     datagramSizeLimit: Int? = nil,
     bandwidth: UInt64? = nil,
-    rejectsStreams: Bool = false
+    rejectsStreams: Bool = false,
+    dropsStreams: Bool = false,
+    dropsFullSegments: Bool = false
   ) {
     self.latency = latency
     self.loss = loss
     self.datagramSizeLimit = datagramSizeLimit
     self.bandwidth = bandwidth
     self.rejectsStreams = rejectsStreams
+    self.dropsStreams = dropsStreams
+    self.dropsFullSegments = dropsFullSegments
   }
 }
 

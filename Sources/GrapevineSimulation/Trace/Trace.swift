@@ -139,6 +139,8 @@ extension Trace {
     guard let rule else { return "default conditions" }
     var parts: [String] = []
     if rule.rejectsStreams { parts.append("rejects connections") }
+    if rule.dropsStreams { parts.append("drops connections") }
+    if rule.dropsFullSegments { parts.append("drops full segments") }
     if let latency = rule.latency { parts.append("latency \(latency)") }
     if let loss = rule.loss { parts.append("loss \(loss)") }
     if let limit = rule.datagramSizeLimit { parts.append("datagrams up to \(limit) B") }

@@ -72,7 +72,8 @@ final class Survey: Sendable {
   }
 
   private func cluster(at index: Int) -> OrdinaryCluster {
-    OrdinaryCluster(seed: options.seed &+ UInt64(index), sizeLimit: options.nodes)
+    let cluster = OrdinaryCluster(seed: options.seed &+ UInt64(index), sizeLimit: options.nodes)
+    return options.drawsBadDays ? cluster.onBadDay : cluster
   }
 
   private func command(for cluster: OrdinaryCluster) -> String {
@@ -116,6 +117,8 @@ final class Survey: Sendable {
       "limit_ms": cluster.delayLimit.milliseconds, "packets": report.packets,
       "packet_budget": report.packetBudget, "bytes": report.bytes,
       "byte_budget": report.byteBudget, "detachments": report.detachmentCount,
+      "large_delay_ms": report.largeDelay?.milliseconds,
+      "conditions": cluster.conditions.joined(separator: ", "),
     ]
   }
 }

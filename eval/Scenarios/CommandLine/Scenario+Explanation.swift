@@ -122,7 +122,9 @@ extension Scenario {
     640 writes a second. The survey fails if over 1 % of the clusters are late or over that \
     budget. It also fails if one takes three times its limit, if a healthy node takes its link for \
     full (a detachment), or if a member never catches up. The worst clusters are printed with the \
-    command that repeats each.
+    command that repeats each. With --bad-days, the limit is six trips plus 200 ms, and the \
+    budget doubles. Two members then write a large value, and every member must catch up while \
+    the faults last.
     """,
     .zones: """
     Runs a quiet and a busy cluster on a network with several zones. Each runs twice: once the \

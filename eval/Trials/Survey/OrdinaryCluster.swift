@@ -40,6 +40,7 @@ package struct OrdinaryCluster: Sendable, Hashable {
   package var trouble: Trouble?
   /// The length of each stop of a throttled or paused member.
   package var pause: Duration
+  package var badDay: BadDay?
 
   /// The smallest cluster: a steady writer, a rare one, and a member in trouble.
   package static let minimumSize: Int = 3
@@ -76,7 +77,9 @@ package struct OrdinaryCluster: Sendable, Hashable {
     (jitterPercent, lossPerMille, broadcastRate, pause) = (0, 0, 0, .zero)
   }
 
-  var healthyCount: Int { trouble == nil ? size : size - 1 }
+  /// The faults of the last members.
+  var faults: [BadDay.Fault] { badDay?.faults ?? trouble.map { [.weak($0)] } ?? [] }
+  var healthyCount: Int { size - faults.count }
 
   /// The time in which 19 of 20 writes must reach all healthy members.
   package var delayLimit: Duration { limit(for: trip) }
@@ -86,7 +89,8 @@ package struct OrdinaryCluster: Sendable, Hashable {
   }
 
   private func limit(for trip: Duration) -> Duration {
-    (trip * 3 + .milliseconds(30)) * (lossPerMille > 0 ? 2 : 1)
+    guard badDay == nil else { return self.trip * 6 + .milliseconds(200) }
+    return (trip * 3 + .milliseconds(30)) * (lossPerMille > 0 ? 2 : 1)
   }
 
   /// The conditions in words.
@@ -103,6 +107,6 @@ package struct OrdinaryCluster: Sendable, Hashable {
       broadcastRate > 0 ? "\(broadcastRate) broadcasts/s" : nil,
       trouble.map { "one \($0.rawValue)" },
     ]
-    return parts.compactMap { $0 }
+    return parts.compactMap { $0 } + (badDay?.conditions ?? [])
   }
 }

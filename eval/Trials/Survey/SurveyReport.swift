@@ -21,6 +21,8 @@ package struct SurveyReport: Sendable, Hashable {
   package var detachmentCount: Int
   /// Whether all members agreed in the end, including the one that was in trouble.
   package var hasConverged: Bool
+  /// On a bad day, the time until all members had the writes after the large values; nil if never.
+  package var largeDelay: Duration?
 
   /// The worse of the two delays, as a multiple of its limit.
   package var lateness: Double {
@@ -41,5 +43,9 @@ package struct SurveyReport: Sendable, Hashable {
   private var valueBudget: Int { 3 * writeRate * (cluster.valueSize - 8) }
 
   /// The budget is for up to 640 writes a second, and grows in proportion above that.
-  private func scaled(_ budget: Int) -> Int { budget * max(writeRate, 640) / 640 }
+  ///
+  /// The repairs of a bad day may double it.
+  private func scaled(_ budget: Int) -> Int {
+    (cluster.badDay == nil ? 1 : 2) * budget * max(writeRate, 640) / 640
+  }
 }

@@ -3,8 +3,8 @@ import GrapevineCore
 
 /// Runs the writes of an ordinary cluster, and measures their delay and their cost.
 package final class SurveyTrial {
-  private let cluster: OrdinaryCluster
-  private let simulation: Simulation
+  let cluster: OrdinaryCluster
+  let simulation: Simulation
   private var random: Xoshiro256
   private var rare: WriteDelays
   private var steady: WriteDelays
@@ -13,6 +13,7 @@ package final class SurveyTrial {
   private static let rareCount: Int = 200
   /// The number of keys that a steady writer overwrites in turn.
   private static let keyCount: Int = 4
+  static let warmUpSeconds: Int = 3
 
   package init(_ cluster: OrdinaryCluster) {
     self.cluster = cluster
@@ -23,7 +24,7 @@ package final class SurveyTrial {
   }
 
   /// A quiet cluster runs longer, so that the rare writes don't make it busy.
-  private var seconds: Int { max(6, 2_400 / (cluster.rate + 40)) }
+  var seconds: Int { max(6, 2_400 / (cluster.rate + 40)) }
 
   package func run() throws(Violation) -> SurveyReport {
     try formCluster()
@@ -34,8 +35,9 @@ package final class SurveyTrial {
         : steady.recordArrival(of: entry, at: observed.node, time: observed.time)
     }
     defer { simulation.releaseScheduledActions() }
+    beginFaults()
+    if cluster.badDay != nil { try warmUp() }
     let before = traffic()
-    scheduleTrouble()
     scheduleWork()
     try simulation.run(for: .seconds(seconds))
     let (after, divisor) = (traffic(), cluster.size * seconds)
@@ -43,6 +45,11 @@ package final class SurveyTrial {
       !rare.isComplete || !steady.isComplete
     }
     let end = simulation.now
+    simulation.eventHandler = nil
+    let detachmentCount = (0..<cluster.healthyCount).reduce(0) { sum, node in
+      sum + simulation.read(node) { engine, _ in engine.node.outbox.metrics.detachments }
+    }
+    let largeDelay = try writeLargeValues()
     simulation.healAll()
     func delay(isNear: Bool) -> Duration {
       max(
@@ -59,10 +66,10 @@ package final class SurveyTrial {
       bytes: (after.bytes - before.bytes) / divisor,
       crossingBytes: Double(after.crossing - before.crossing) / Double(divisor),
       crossingChangeBytes: Double(after.changes - before.changes) / Double(divisor),
-      detachmentCount: (0..<cluster.healthyCount).reduce(0) { sum, node in
-        sum + simulation.read(node) { engine, _ in engine.node.outbox.metrics.detachments }
-      },
-      hasConverged: try simulation.runUntilConverged(deadline: end + .seconds(60)) != nil
+      detachmentCount: detachmentCount,
+      hasConverged: try cluster.badDay != nil
+        ? largeDelay != nil : simulation.runUntilConverged(deadline: end + .seconds(60)) != nil,
+      largeDelay: largeDelay
     )
   }
 
@@ -87,7 +94,7 @@ package final class SurveyTrial {
     return result
   }
 
-  private func latency(upTo trip: Duration) -> Latency {
+  func latency(upTo trip: Duration) -> Latency {
     .uniform(trip * (100 - cluster.jitterPercent) / 100...trip)
   }
 
@@ -96,11 +103,7 @@ package final class SurveyTrial {
     let nearTrip = cluster.regionCount > 1 ? cluster.nearTrip : cluster.trip
     simulation.conditions.latency = latency(upTo: nearTrip)
     simulation.regions = Regions(count: cluster.regionCount, latency: latency(upTo: cluster.trip))
-    for node in 0..<cluster.size {
-      var configuration = GossipConfiguration()
-      configuration.zone = Regions.zone(of: node, among: cluster.zoneCount)
-      simulation.add(name: "\(node)", configuration: configuration)
-    }
+    for _ in 0..<cluster.size { addNode() }
     for node in 1..<cluster.size { simulation.join(node, to: 0) }
     try simulation.run(for: .seconds(2))
     try simulation.requireConvergence(within: .seconds(60))
@@ -108,21 +111,21 @@ package final class SurveyTrial {
     try simulation.run(for: .seconds(10))
   }
 
-  private func scheduleTrouble() {
-    let last = cluster.size - 1
-    switch cluster.trouble {
-    case nil: break
-    case .far:
-      let rule = LinkRule(latency: latency(upTo: cluster.trip + .milliseconds(150)))
-      simulation.setLinks(of: last, rule)
-    case .lossy: simulation.setLinks(of: last, LinkRule(loss: .percent(20)))
-    case .halfCutOff: simulation.partition([last], from: Array(stride(from: 0, to: last, by: 2)))
-    case .throttled, .paused:
-      for second in cluster.trouble == .paused ? 2..<3 : 0..<seconds {
-        let start = simulation.now + .seconds(second)
-        simulation.schedule(at: start) { $0.pause(last) }
-        simulation.schedule(at: start + cluster.pause) { $0.resume(last) }
-      }
+  @discardableResult
+  func addNode() -> Int {
+    let node = simulation.nodeIndices.count
+    let isGrouped = cluster.badDay?.sharesZone == true && node >= cluster.healthyCount
+    var configuration = GossipConfiguration()
+    configuration.zone = Regions.zone(of: isGrouped ? 0 : node, among: cluster.zoneCount)
+    return simulation.add(name: "\(node)", configuration: configuration)
+  }
+
+  /// Lets the faults last for a while under the usual number of writes, which aren't measured.
+  private func warmUp() throws(Violation) {
+    let count = Self.warmUpSeconds * (cluster.rate + Self.rareCount / seconds)
+    for index in 0..<count {
+      _ = try? simulation.set(index % cluster.writerCount, "warm-up", "\(index)")
+      try simulation.run(for: .seconds(Self.warmUpSeconds) / count)
     }
   }
 
