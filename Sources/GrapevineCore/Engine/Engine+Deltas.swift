@@ -22,7 +22,11 @@ extension Engine {
         continue
       }
       let isNewMember = section.key == peer && !node.members.contains(peer)
+      let refusedCount = node.metrics.stateRefused
       let outcome = applyFromPacket(section, bytes, via: .exchange, from: peer)
+      if node.metrics.stateRefused > refusedCount {
+        replication.recordRefusal(of: section.key, now: node.clock)
+      }
       if isNewMember, wasStable, node.members.contains(peer) { pushNewMember(peer) }
       hasNewStatus = hasNewStatus || outcome.hasProgress && section.claim != nil
       replication.record(section, outcome, in: &delta, from: peer, &node)
@@ -48,10 +52,16 @@ extension Engine {
       let slot = node.members.slot(of: section.key)
     else { return result }
     if case .piece(let piece) = section.signal,
-      let (inner, whole) = replication.assemble(piece, bytes, of: section.key, now: node.clock),
-      inner.signal == nil
+      let (inner, whole) = replication.assemble(piece, bytes, of: section.key, &node),
+      inner[0].signal == nil
     {
-      return applyFromPacket(inner, whole.span, via: origin, from: peer)
+      guard inner[0].state?.isSnapshot == true else {
+        return applyFromPacket(inner[0], whole.span, via: origin, from: peer)
+      }
+      var snapshots = SnapshotReader()
+      let before = node.members.state(slot).progress
+      for part in inner { _ = try? snapshots.stage(part, whole.span, othersSize: 0, &node) }
+      result.hasProgress = node.members.state(slot).progress != before
     }
     guard state.base <= node.members.state(slot).version else {
       if !state.isPointer, !state.isSnapshot {

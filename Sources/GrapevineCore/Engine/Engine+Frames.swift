@@ -84,12 +84,16 @@ extension Engine {
       let isNewMember =
         section.key == sender && !node.members.contains(section.key)
         && replication.shouldAnnouncePeer(on: id)
+      let refusedCount = node.metrics.stateRefused
       var isNew = apply(section, bytes, via: .exchange, from: sender).hasProgress
       if isNewMember, node.members.contains(section.key) { pushNewMember(section.key) }
       // Applying the section may have superseded this node, which closes all streams.
       guard replication.isSyncing(on: id) else { continue }
       if section.state?.isSnapshot == true {
         isNew = try replication.stage(section, bytes, on: id, &node) || isNew
+      }
+      if node.metrics.stateRefused > refusedCount {
+        replication.recordRefusal(of: section.key, now: node.clock)
       }
       guard isNew else { continue }
       hasProgress = true

@@ -24,6 +24,7 @@ extension Engine {
       heldLockCount: locks.claims.count { $0.value.isHeld },
       majorities: majorities(now: now),
       isInMinority: now < locks.minority.endsAt,
+      stalls: replication.stalls(node).sorted { $0.member < $1.member },
       detections: node.outbox.detections,
       livenessConnectionCount: liveness.outboundCount,
       metrics: node.metrics

@@ -54,11 +54,12 @@ extension Replication {
     links.upload = writes.upload.pass
     let (hasBacklog, queuedSize) = (writes.upload.backlog != nil, node.outbox.packets.size)
     let result = antiEntropy.handleDigest(bytes, start, from: peer, at: source, links, &node)
-    // A paced exchange never leads to a stream. If it has brought nothing, a pull has to.
-    if !links.areFree, links.own != .full, let entry = result.stalled, entry.progress.version < .max
-    {
-      let hint = Hint(key: entry.key, version: entry.progress.version + 1)
-      flow.addGap(hint, from: peer, .answer, node)
+    for hint in result.gaps {
+      // On loaded links, these changes are probably on their way, or get their turn in the sweep.
+      guard links.areFree || flow.pulls.gaps.watch(hint, at: peer, node) >= Gap.streamDelay else {
+        continue
+      }
+      flow.addGap(hint, from: peer, node.configuration.push == .off ? .offer : .push, node)
     }
     if result.isPull { writes.cleanRun.end() }
     // A writer doesn't see its own link drop a push, but the pulls that follow.
@@ -104,7 +105,7 @@ extension Replication {
     }
     if outcome.isBehind, node.members.contains(peer), let wanted {
       // The rest of an exchange's burst may still be on its way, like a push.
-      let cause: Gaps.Cause = flow.pulls.isWaiting(for: peer) ? .answer : .push
+      let cause: Gap.Cause = flow.pulls.isWaiting(for: peer) ? .answer : .push
       flow.addGap(Hint(key: section.key, version: wanted), from: peer, cause, node)
     }
     if outcome.hasTombstone, node.tombstones.allowSend(section.key, now: node.clock) {
@@ -124,12 +125,18 @@ extension Replication {
       flow.state(at: node.clock) != .free || !flow.detached.isEmpty || writes.isBusy(node)
     // An older release answers a pull without pieces, so its large entries need a stream.
     let isStuck = !delta.hasEntries && flow.pulls.isWaiting(for: peer)
+    let takesStream =
+      delta.flags.contains([.final, .stream]) && !node.isSuperseded
+      && (isStuck || delta.answer != nil || !isPaced && !flow.pulls.gaps.wantsParcels)
+    if takesStream {
+      if !antiEntropy.awaitsStream(on: .free, node) { flow.pulls.recordStreamAttempt(at: peer) }
+      antiEntropy.requestSync(with: peer, at: source, for: .download, &node)
+    }
     antiEntropy.continueExchange(
       after: delta,
       from: peer,
       at: source,
-      mayStream: !isPaced || isStuck || delta.answer != nil,
-      mayAsk: !isPaced && delta.answer == nil && flow.pulls.gaps.count == 0,
+      mayAsk: !takesStream && !isPaced && delta.answer == nil && flow.pulls.gaps.areResting,
       &node
     )
   }
@@ -138,15 +145,35 @@ extension Replication {
 // MARK: Pieces and early sections
 
 extension Replication {
-  /// Stores a piece, and returns the member's section if that is now complete and valid.
-  mutating func assemble(_ piece: Piece, _ bytes: Span<UInt8>, of key: MemberKey, now: Instant)
-    -> (section: Section, bytes: [UInt8])?
-  {
-    guard let whole = antiEntropy.pieces.add(piece, bytes, now: now) else { return nil }
-    var reader = WireReader(0..<whole.count)
-    guard let section = try? Section.read(whole.span, &reader), reader.isAtEnd, section.key == key
-    else { return nil }
-    return (section, whole)
+  /// Stores a piece, and returns the member's sections if they are now complete and valid.
+  ///
+  /// Only a parcel that this node has asked for may be long, or be a snapshot.
+  mutating func assemble(
+    _ piece: Piece,
+    _ bytes: Span<UInt8>,
+    of key: MemberKey,
+    _ node: inout LocalNode
+  ) -> (sections: [Section], bytes: [UInt8])? {
+    let isParcel = flow.pulls.gaps.wantsParcel(of: key)
+    if piece.isLong {
+      let size = antiEntropy.pieces.size + piece.totalSize - piece.offset
+      guard isParcel, let slot = node.members.slot(of: key), node.checkCapacity(for: size, slot)
+      else { return nil }
+    }
+    guard let whole = antiEntropy.pieces.add(piece, bytes, now: node.clock) else { return nil }
+    var (reader, sections): (WireReader, [Section]) = (WireReader(whole.indices), [])
+    while !reader.isAtEnd {
+      guard let section = try? Section.read(whole.span, &reader), section.key == key,
+        section.state?.isSnapshot == true ? isParcel : sections.isEmpty && reader.isAtEnd
+      else { return nil }
+      sections.append(section)
+    }
+    return (sections, whole)
+  }
+
+  /// Records that a limit has refused a member's state, so that no parcel repeats it soon.
+  mutating func recordRefusal(of key: MemberKey, now: Instant) {
+    flow.pulls.gaps.update(key) { $0.refusedAt = now }
   }
 
   /// Keeps a section until its replica has reached the version on which it builds.

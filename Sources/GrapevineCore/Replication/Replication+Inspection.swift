@@ -7,6 +7,8 @@ extension Replication {
   /// The number of pings of neighbors that await their ack.
   var openPingCount: Int { flow.link.pingCount }
 
+  func stalls(_ node: LocalNode) -> [ReplicaStall] { flow.pulls.gaps.stalls(node) }
+
   func verifyLimits(
     of configuration: GossipConfiguration,
     _ node: borrowing LocalNode
@@ -18,6 +20,7 @@ extension Replication {
       ("gaps", flow.pulls.gaps.count, Gaps.limit),
       ("pings of neighbors", flow.link.pingCount, LinkMonitor.pingLimit),
       ("transfers", antiEntropy.answers.transfers.count, Transfers.limit),
+      ("parcels", antiEntropy.answers.parcels.count, Transfers.limit),
       ("held offers", writes.offers.count, HeldOffers.limit),
       ("early sections", antiEntropy.earlySections.count, EarlySections.limit),
       ("bytes of early sections", antiEntropy.earlySections.size, EarlySections.sizeLimit),

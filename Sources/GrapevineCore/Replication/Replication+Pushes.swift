@@ -52,8 +52,8 @@ extension Replication {
       previews.add(entries, after: base, bytes, of: section.key, &node)
     case .answer(let number, _): confirmUpload(number, network, &node)
     case .piece(let piece) where section.state?.end == 0:
-      guard let (inner, whole) = assemble(piece, bytes, of: section.key, now: node.clock),
-        case .preview(let base, let entries) = inner.signal
+      guard let (inner, whole) = assemble(piece, bytes, of: section.key, &node),
+        case .preview(let base, let entries) = inner[0].signal
       else { return }
       return previews.add(entries, after: base, whole.span, of: section.key, &node)
     case .hints(let content) where !flow.isDetached:

@@ -7,7 +7,10 @@ extension Replication {
   /// Opens a stream to a member whose packets don't arrive.
   mutating func syncWithoutPackets(with peer: MemberKey, _ node: inout LocalNode) {
     // A full link loses packets too, and a sync would add to its load.
-    guard flow.links(to: peer, at: node.clock).areFree, let slot = node.members.slot(of: peer)
+    guard
+      flow.links(to: peer, at: node.clock).areFree
+        || flow.pulls.failures.isPathBroken(at: node.clock),
+      let slot = node.members.slot(of: peer)
     else { return }
     antiEntropy.requestSync(
       with: peer,
@@ -80,8 +83,9 @@ extension Replication {
     _ node: inout LocalNode
   ) throws(MalformedDatagram) -> Bool {
     guard let index = antiEntropy.indexOfSync(on: id) else { return false }
-    let othersSize = antiEntropy.stagedSize - antiEntropy.syncs[index].stagedSize
-    return try antiEntropy.syncs[index].stage(section, bytes, othersSize: othersSize, &node)
+    let othersSize = antiEntropy.stagedSize - antiEntropy.syncs[index].snapshots.stagedSize
+    return try antiEntropy.syncs[index].snapshots
+      .stage(section, bytes, othersSize: othersSize, &node)
   }
 
   /// Records that a stream has brought something new about a member.

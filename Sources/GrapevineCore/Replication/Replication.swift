@@ -37,6 +37,9 @@ extension Replication {
   @inline(__always)
   mutating func sendDuePulls(_ node: inout LocalNode) {
     guard node.clock >= flow.pulls.dueAt, !node.isSuperseded else { return }
+    if flow.pulls.gaps.count > 0, !antiEntropy.awaitsStream(on: flow.state(at: node.clock), node) {
+      flow.pulls.gaps.giveUpStreams(now: node.clock)
+    }
     flow.pull(isDownloading: antiEntropy.isDownloading(node), &node)
   }
 
@@ -55,13 +58,14 @@ extension Replication {
     // A node that has fallen behind needs these pushes once it has pulled the versions before them.
     antiEntropy.earlySections.expire(before: node.clock - 20 * node.interval)
     antiEntropy.answers.transfers.expire(before: node.clock - 4 * node.interval)
+    antiEntropy.answers.parcels.expire(before: node.clock - 4 * node.interval)
     antiEntropy.pieces.expire(before: node.clock - 8 * node.interval)
     writes.offers.expire(before: node.clock - TimeAmount(node.configuration.streamTimeout))
     previews.expire(&node)
     hints.beginRound()
     flow.detachment.recordBacklog(at: writes.upload.limitedAt)
     flow.runRound(network, &node)
-    if exchange(&flow.pulls.needsStream, with: false) { fallBackToStream(&node) }
+    if flow.pulls.gaps.count > 0 { reviewGaps(&node) }
     return antiEntropy.syncs.count > 1 ? reviewDownloads(&node) : []
   }
 
@@ -70,10 +74,18 @@ extension Replication {
     if writes.needsRound { writes.runRound(trees(network, node), &node) }
   }
 
-  /// Opens a stream to a random member, so that many nodes don't turn to one overloaded writer.
-  private mutating func fallBackToStream(_ node: inout LocalNode) {
-    guard let slot = node.randomLiveMember() else { return }
-    let (peer, endpoint) = (node.members.key(inSlot: slot), node.members.endpoint(inSlot: slot))
+  /// Reports the replicas that stay behind, and opens a stream for one that packets don't help.
+  private mutating func reviewGaps(_ node: inout LocalNode) {
+    // A full link loses packets too, and a stream would add to its load.
+    let isLoaded = flow.state(at: node.clock) != .free || !flow.detached.isEmpty
+    let patience: TimeAmount =
+      !isLoaded
+      ? Gap.streamDelay
+      : flow.pulls.failures.isPathBroken(at: node.clock) ? .zero : 3 * Gap.streamDelay
+    guard let peer = flow.pulls.gaps.review(patience: patience, &node),
+      let slot = node.members.slot(of: peer)
+    else { return }
+    let endpoint = node.members.endpoint(inSlot: slot)
     antiEntropy.requestSync(with: peer, at: endpoint, for: .fallback, &node)
   }
 

@@ -31,7 +31,7 @@ struct PacketOnlyTests {
     }
   }
 
-  @Test func `a peer that was busy for a long time is retried soon after it has capacity`() throws {
+  @Test func `a busy peer sends parcels, and streams again once it has capacity`() throws {
     var configuration = GossipConfiguration()
     configuration.inboundStreamLimit = 1
     configuration.streamTimeout = .seconds(600)
@@ -43,16 +43,17 @@ struct PacketOnlyTests {
     pump.isStreamLost = { from, _ in from == owner }
     try pump.set(owner, "large", String(repeating: "x", count: 70_000))
     pump.run(for: .seconds(70))
-    #expect(pump.engines[reader].entry("large", of: "owner") == nil)
-    pump.engines[owner].streamClosed(held, .reset, now: pump.now)
-    pump.run(for: .seconds(2))
     #expect(pump.engines[reader].entry("large", of: "owner")?.value.count == 70_000)
+    pump.engines[owner].streamClosed(held, .reset, now: pump.now)
+    try pump.set(owner, "large", String(repeating: "y", count: 70_000))
+    pump.run(for: .seconds(2))
+    #expect(pump.engines[reader].metrics.streamBytesIn > 70_000)
   }
 
-  @Test func `a member without working streams stays live, and the failures are counted`() throws {
+  @Test func `a member without working streams replicates, and the failures are counted`() throws {
     let pump = try pump(without: [0, 1, 2])
     for engine in pump.engines[..<3] {
-      #expect(engine.entry("large", of: "d") == nil)
+      #expect(engine.entry("large", of: "d")?.value.count == 70_000)
       #expect(engine.metrics.streamsFailed > 0)
     }
   }

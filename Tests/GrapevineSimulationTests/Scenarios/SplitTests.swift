@@ -17,7 +17,7 @@ import Testing
     let length = Duration.seconds(seconds)
     let count = Scale.nodeCount
     let half = count / 2
-    let (simulation, watch) = try Simulation.settled(count, seed: 1_21)
+    let (simulation, watch) = try Simulation.settled(count, seed: 1_23)
     if length > .seconds(600) { simulation.checksFalsePositives = false }
     let partition = simulation.partition(Array(0..<half), from: Array(half..<count))
     let end = simulation.now + length

@@ -169,7 +169,7 @@ import Testing
     var load = Self.load(percent: 200)
     load.seconds = 30
     var lags: [Version] = []
-    let report = try load.run(seed: 1) { simulation in
+    let report = try load.run(seed: 2) { simulation in
       let versions = (0..<6).map { writer in
         (0..<6).compactMap { simulation.engine(at: $0).version(of: "\(writer)") }
       }

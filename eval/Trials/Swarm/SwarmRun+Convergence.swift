@@ -133,7 +133,7 @@ extension SwarmRun {
 // MARK: Requirements
 extension SwarmRun {
   /// Requires that all core nodes converge within `duration`.
-  private mutating func converge(within duration: Duration) throws(Swarm.Failure) -> Instant {
+  mutating func converge(within duration: Duration) throws(Swarm.Failure) -> Instant {
     guard !options.limitsRemoteState else { return try convergePartially(within: duration) }
     let deadline = simulation.now + duration
     while true {

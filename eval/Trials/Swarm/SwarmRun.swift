@@ -80,6 +80,7 @@ struct SwarmRun {
     let convergenceTime = try runFaultFreePhase()
     simulation.trace?.logScenario(at: simulation.now, "the nodes have converged")
     try runFinalCrashes()
+    try runBlockedPath()
     do throws(Violation) {
       if options.hasWriteTrial { try WriteTrial(seed: simulation.seed).run() }
     } catch {

@@ -204,6 +204,21 @@ extension NodeLog {
         "a majority depends on one zone",
         ["ring": status.ring, "majorityOf": "\(status.size)", "zone": zone.name, "fix": zone.fix]
       )
+    case .behind(let stall):
+      append(
+        .warning,
+        "a member's changes don't arrive",
+        ["member": "\(stall.member)", "reason": stall.reason.rawValue, "fix": stall.reason.fix]
+      )
+    case .losesLargePackets(let id):
+      append(
+        .warning,
+        "large packets do not get through, small ones do",
+        [
+          "member": "\(id)",
+          "fix": "lower `gossip.maximumPacketSize` on all nodes, or mend the MTU",
+        ]
+      )
     case .suspected, .refuted, .changed, .announced, .leaseRenewed: break
     }
   }

@@ -376,6 +376,12 @@ extension NodeMetrics {
   }
 
   private func listPeers(in list: inout FamilyList) {
+    let help = "Time for which the peer's changes have failed to arrive, from 10 seconds on."
+    list.family("grapevine_replica_stalled_seconds", .gauge, help) { samples in
+      for stall in stalledReplicas ?? [] {
+        samples.add(stall.duration.inSeconds, (.peer, stall.member.name), (.reason, stall.reason))
+      }
+    }
     let live = peers.filter(\.isLive)
     /// Adds a gauge with a sample for each live peer for which `value` is not nil.
     func family(_ name: String, _ help: String, _ value: (PeerReport) -> Double?) {

@@ -36,6 +36,8 @@ public struct NodeMetrics: Sendable, Hashable, Codable {
   /// Whether the node waits to take locks because most members don't answer; nil only in metrics
   /// decoded from a release without `gossip.minorityWait`.
   public let isInMinority: Bool?
+  /// The members whose changes don't arrive; nil only in metrics decoded from an older release.
+  public let stalledReplicas: [StalledReplica]?
   /// How often the work on a lock's key outlasted its drain period; nil only in metrics decoded
   /// from a release without this counter.
   public let drainOverrunCount: Int?
@@ -122,6 +124,7 @@ extension Node {
       heldLockCount: report.heldLockCount,
       majorities: report.majorities.map(NodeMetrics.Majority.init),
       isInMinority: report.isInMinority,
+      stalledReplicas: report.stalls.map(NodeMetrics.StalledReplica.init),
       drainOverrunCount: hub.drainOverrunCount,
       undecodableValueCount: hub.decodingFailures.count,
       failures: hub.failures.counts,

@@ -17,6 +17,9 @@ package enum Detail: Sendable, Hashable {
   /// A majority ring has come to depend on one zone.
   case crowdedZone(MajorityStatus.CrowdedZone, MajorityStatus)
   case leaseRenewed
+  case behind(ReplicaStall)
+  /// Only the short packets of a member's answers arrive.
+  case losesLargePackets(from: MemberID)
 }
 
 extension LocalNode {

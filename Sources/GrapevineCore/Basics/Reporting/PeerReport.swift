@@ -88,6 +88,7 @@ package struct EngineReport: Sendable {
   package var majorities: [MajorityStatus]
   /// Whether the node takes no locks without a lease, because most members don't answer it.
   package var isInMinority: Bool
+  package var stalls: [ReplicaStall]
   package var detections: DetectionCounts
   package var livenessConnectionCount: Int
   package var metrics: GossipMetrics

@@ -12,6 +12,8 @@ package struct PullRequest: Sendable, Hashable {
   ///
   /// It is nil if the sender needs all pieces in one answer.
   package var offset: Int?
+  /// Whether the sender asks for a ``Parcel``, because its streams fail.
+  package var wantsParcel: Bool = false
 
   /// The largest window, in packets.
   package static let windowLimit: Int = 64
@@ -32,12 +34,14 @@ package struct PullRequest: Sendable, Hashable {
       sequence: entry.statusHash,
       window: Int(min(entry.progress.version, UInt64(Self.windowLimit))),
       isPaced: bits & 1 != 0,
-      offset: bits & 2 != 0 ? Int(UInt16(truncatingIfNeeded: bits >> 2)) : nil
+      offset: bits & 2 != 0 ? Int(bits >> 2 & 0xFFFF_FFFF) : nil
     )
+    wantsParcel = bits >> 34 & 1 != 0
   }
 
   package var entry: DigestEntry {
-    let bits = (offset.map { $0 << 2 | 2 } ?? 0) | (isPaced ? 1 : 0)
+    let flags: Int = (isPaced ? 1 : 0) | (wantsParcel ? 1 << 34 : 0)
+    let bits = (offset.map { $0 << 2 | 2 } ?? 0) | flags
     let terms = Progress(version: Version(window), compacted: Version(bits))
     return DigestEntry(key: .lowest, progress: terms, statusHash: sequence)
   }

@@ -65,6 +65,7 @@ package struct Section: Sendable {
     package static let preview: UInt8 = 11
     package static let hints: UInt8 = 12
     package static let checked: UInt8 = 13
+    package static let longPiece: UInt8 = 14
   }
 
   package static let completeFlag: UInt8 = 1
@@ -132,7 +133,7 @@ package struct Section: Sendable {
         guard case nil = exit else { throw .malformed }
         exit = try ExitMark.read(bytes, &field)
       case Tag.checked: exit?.isChecked = true
-      case Tag.turn...Tag.hints:
+      case Tag.turn...Tag.hints, Tag.longPiece:
         guard case nil = signal else { throw .malformed }
         signal = try Signal.read(tag, bytes, &field)
       default:

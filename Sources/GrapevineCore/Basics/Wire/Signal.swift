@@ -1,5 +1,3 @@
-import GrapevineHashing
-
 /// A field of a section that steers dissemination, and changes no state.
 ///
 /// A release that doesn't know these fields skips them, and forwards them unchanged.
@@ -33,10 +31,13 @@ package enum Signal: Sendable, Hashable {
       field = Section.begin(tag: Section.Tag.detached, in: &bytes)
       bytes.appendFixed(UInt64(milliseconds), size: 4)
     case .piece(let piece):
-      field = Section.begin(tag: Section.Tag.piece, in: &bytes)
+      field = Section.begin(
+        tag: piece.isLong ? Section.Tag.longPiece : Section.Tag.piece,
+        in: &bytes
+      )
       bytes.appendFixed(piece.hash, size: 8)
-      bytes.appendFixed(UInt64(piece.totalSize), size: 2)
-      bytes.appendFixed(UInt64(piece.offset), size: 2)
+      bytes.appendFixed(UInt64(piece.totalSize), size: piece.isLong ? 4 : 2)
+      bytes.appendFixed(UInt64(piece.offset), size: piece.isLong ? 4 : 2)
       bytes += source[piece.content]
     case .answer(let sequence, let packetCount):
       field = Section.begin(tag: Section.Tag.answer, in: &bytes)
@@ -79,7 +80,9 @@ package enum Signal: Sendable, Hashable {
     _ bytes: Span<UInt8>,
     _ reader: inout WireReader
   ) throws(MalformedDatagram) -> Signal {
-    guard tag != Section.Tag.piece else { return .piece(try Piece.read(bytes, &reader)) }
+    guard tag != Section.Tag.piece, tag != Section.Tag.longPiece else {
+      return .piece(try Piece.read(bytes, &reader, isLong: tag == Section.Tag.longPiece))
+    }
     guard tag != Section.Tag.preview else {
       let base = try reader.varint(bytes)
       let entries = reader.offset..<reader.end
@@ -101,57 +104,5 @@ package enum Signal: Sendable, Hashable {
       }
     guard reader.isAtEnd else { throw .malformed }
     return signal
-  }
-}
-
-/// A part of a section that is larger than a packet.
-package struct Piece: Sendable, Hashable {
-  /// The XXH64 of the whole section, which identifies its pieces and checks their assembly.
-  package var hash: UInt64
-  package var totalSize: Int
-  package var offset: Int
-  package var content: Range<Int>
-
-  package init(hash: UInt64, totalSize: Int, offset: Int, content: Range<Int>) {
-    self.hash = hash
-    self.totalSize = totalSize
-    self.offset = offset
-    self.content = content
-  }
-
-  /// The largest entry that travels in pieces, in bytes; its section must stay below 64 KiB.
-  package static let entrySizeLimit: Int = 65_000
-  /// The maximum size of a piece's section without the content: header, pointer and piece field.
-  static let overhead: Int = Section.overhead + 12 + Section.pointerSize
-
-  /// Cuts a section into sections of at most `size` bytes, each of which points to `version`.
-  static func cut(_ section: [UInt8], of key: MemberKey, at version: Version, size: Int)
-    -> [[UInt8]]
-  {
-    Piece(hash: XXH64.hash(section), totalSize: section.count, offset: 0, content: section.indices)
-      .cut(from: section, of: key, at: version, size: size)
-  }
-
-  /// Cuts this piece into smaller ones; its content is taken from `source`.
-  func cut(from source: [UInt8], of key: MemberKey, at version: Version, size: Int) -> [[UInt8]] {
-    stride(from: 0, to: content.count, by: size - Self.overhead).map { start in
-      let part = content.dropFirst(start).prefix(size - Self.overhead)
-      let piece = Piece(hash: hash, totalSize: totalSize, offset: offset + start, content: part)
-      var bytes: [UInt8] = []
-      Signal.piece(piece).writeSection(of: key, pointingTo: version, from: source, to: &bytes)
-      return bytes
-    }
-  }
-
-  fileprivate static func read(
-    _ bytes: Span<UInt8>,
-    _ reader: inout WireReader
-  ) throws(MalformedDatagram) -> Piece {
-    let hash = try reader.fixed(bytes, size: 8)
-    let totalSize = Int(try reader.fixed(bytes, size: 2))
-    let offset = Int(try reader.fixed(bytes, size: 2))
-    let content = try reader.skip(reader.remaining)
-    guard !content.isEmpty, offset + content.count <= totalSize else { throw .malformed }
-    return Piece(hash: hash, totalSize: totalSize, offset: offset, content: content)
   }
 }

@@ -93,7 +93,9 @@ extension AntiEntropy {
         PendingSection(key: own.key, replica: theirs.progress, needsStatus: statusDiffers)
       )
     }
-    if statusDiffers || theirs.progress.isAhead(of: own.progress) {
+    if !statusDiffers, theirs.progress.version > own.progress.version, own.key != node.key {
+      diff.gaps.append(Hint(key: own.key, version: theirs.progress.version))
+    } else if statusDiffers || theirs.progress.isAhead(of: own.progress) {
       diff.wanted.append(own)
     }
   }

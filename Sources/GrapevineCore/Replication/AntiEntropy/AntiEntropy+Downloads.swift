@@ -19,6 +19,13 @@ extension AntiEntropy {
     node.clock < busyUntil(node)
   }
 
+  /// Returns whether a stream may still bring state; on a slow link, even a stalled one may.
+  func awaitsStream(on link: LinkState, _ node: borrowing LocalNode) -> Bool {
+    node.streams.contains { [now = node.clock] in
+      !$0.isInbound && $0.purpose == .sync && (link != .free || now < stallTime(of: $0))
+    }
+  }
+
   /// Returns when the last of the current downloads stalls, unless it makes progress.
   private func busyUntil(_ node: borrowing LocalNode) -> Instant {
     var time = Instant.zero

@@ -11,7 +11,7 @@ extension AntiEntropy {
   }
 
   /// The memory that partial snapshots use, in bytes.
-  var stagedSize: Int { syncs.reduce(0) { $0 + $1.stagedSize } }
+  var stagedSize: Int { syncs.reduce(0) { $0 + $1.snapshots.stagedSize } }
 
   func indexOfSync(on id: StreamID) -> Int? { syncs.lastIndex { $0.stream == id } }
 
@@ -71,7 +71,6 @@ extension AntiEntropy {
     let target = exchanges.update(peer) { exchange -> Endpoint? in
       guard now >= exchange.streamAllowedAt else { return nil }
       defer { exchange.usesSourceAddress.toggle() }
-      exchange.noProgressCount = 0
       exchange.unansweredCount = 0
       exchange.introductionCount = 0
       exchange.streamBackoff = min(

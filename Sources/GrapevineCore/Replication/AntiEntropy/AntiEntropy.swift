@@ -1,8 +1,8 @@
-/// Reconciles this node's state with a peer's: finds the differences and sends the missing updates.
+/// Compares this node's state with a peer's.
 ///
 /// A heartbeat carries a fingerprint of its sender's state. If the fingerprints differ, digests
-/// identify the members that differ, and deltas carry the updates. Updates that are too large for
-/// packets go over a stream.
+/// identify the members that differ. A digest is answered like a pull, and the entries that this
+/// node lacks become ``Gaps``.
 struct AntiEntropy: Sendable {
   var exchanges = ExchangeTable()
   /// The exchanges in progress on streams that have completed the handshake.
@@ -48,12 +48,11 @@ extension AntiEntropy {
     }
     guard isPeerFarBehind || isUrgent || mayRequest(&node) else { return false }
     let isStuck = exchanges.update(peer) { exchange in
-      exchange.beginWaiting(at: node.clock)
       // Don't count early heartbeats from a peer that is far behind, because that peer may be
       // delaying its fetch.
-      if heartbeat.isScheduled || !isPeerFarBehind { exchange.unansweredCount += 1 }
+      if heartbeat.isScheduled || !isPeerFarBehind { exchange.awaitAnswer(at: node.clock) }
       // On a full link, lost packets are no reason for a stream.
-      if isPaced { (exchange.unansweredCount, exchange.noProgressCount) = (0, 0) }
+      if isPaced { exchange.unansweredCount = 0 }
       return exchange.isStuck(node)
     }
     guard isStuck || !isPeerFarBehind else { return true }
@@ -78,12 +77,11 @@ extension AntiEntropy {
     var isPull: Bool = false
     /// Whether the peer has pulled more than fits in the answer.
     var hasBacklog: Bool = false
-    /// A member that this node has to request from the peer again, with the same entry as before.
-    var stalled: DigestEntry?
+    /// The newer versions that the peer holds.
+    var gaps: [Hint] = []
   }
 
-  /// Answers a validated digest: sends the updates that the peer lacks, and requests the updates
-  /// that this node lacks.
+  /// Answers a validated digest, and requests the members and statuses that this node lacks.
   ///
   /// While a link may be full, only pulls carry more than a packet.
   mutating func handleDigest(
@@ -107,9 +105,13 @@ extension AntiEntropy {
       let isCut = answers.answer(pull, diff, links, from: peer, at: source, &node)
       return DigestResult(confirmedVersion: diff.confirmedVersion, isPull: true, hasBacklog: isCut)
     }
-    let stalled = exchanges.find(peer)?.requested.flatMap { diff.wanted.contains($0) ? $0 : nil }
+    if node.outbox.packets.remainingQuota(for: source) < .max {
+      // A pull would go to another address than this.
+      diff.wanted += exchange(&diff.gaps, with: []).map { node.members.request(for: $0.key) }
+    }
     reply(to: diff, from: peer, at: source, links, &node)
-    return DigestResult(confirmedVersion: diff.confirmedVersion, stalled: stalled)
+    let gaps = diff.gaps.isEmpty || mayRequest(&node) ? diff.gaps : []
+    return DigestResult(confirmedVersion: diff.confirmedVersion, gaps: gaps)
   }
 
   private mutating func reply(
@@ -180,23 +182,15 @@ extension AntiEntropy {
     after result: DeltaResult,
     from peer: MemberKey,
     at source: Endpoint,
-    mayStream: Bool,
     mayAsk: Bool,
     _ node: inout LocalNode
   ) {
-    let flags = result.flags
     if !result.tombstones.isEmpty {
       Self.sendTombstonesAndPings(result.tombstones, to: source, peer: peer, &node)
     }
     guard !node.isSuperseded else { return }
-    exchanges.update(peer) { exchange in
-      exchange.unansweredCount = 0
-      if result.hasProgress { exchange.noProgressCount = 0 }
-    }
-    guard flags.contains(.final) else { return }
-    if flags.contains(.stream), mayStream {
-      requestSync(with: peer, at: source, for: .download, &node)
-    } else if flags.contains(.more), mayAsk, result.hasProgress,
+    exchanges.update(peer) { $0.unansweredCount = 0 }
+    if result.flags.contains([.final, .more]), mayAsk, result.hasProgress,
       result.tombstones.isEmpty || node.configuration.burst > 1
     {
       Self.sendDigest(to: source, &node)
@@ -208,16 +202,7 @@ extension Exchange {
   /// Updates the exchange's counters after a digest.
   fileprivate mutating func recordDigest(_ diff: DigestDiff, isPaced: Bool, _ node: inout LocalNode)
   {
-    unansweredCount = 0
-    // A request was in vain only if the update hasn't arrived in any way, such as in a push.
-    if isPaced || requested.map({ $0 != node.members.request(for: $0.key) }) ?? false {
-      noProgressCount = 0
-    }
-    if !diff.wanted.isEmpty {
-      beginWaiting(at: node.clock)
-      noProgressCount += 1
-      requested = node.members.request(for: diff.wanted[node.random.index(diff.wanted.count)].key)
-    }
+    if isPaced || diff.wanted.isEmpty { unansweredCount = 0 }
     if diff.missing.contains(where: { $0.key == node.key && $0.needsIdentity }) {
       introductionCount += 1
     } else if diff.confirmedVersion != nil {

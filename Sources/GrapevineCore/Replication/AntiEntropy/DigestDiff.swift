@@ -10,6 +10,8 @@ package struct DigestDiff: Sendable {
   private let newMemberLimit: Int
   /// The members to request from the peer, each with this node's current progress.
   package var wanted: [DigestEntry] = []
+  /// The newer versions that the peer holds of members whose statuses agree.
+  var gaps: [Hint] = []
   /// The key ranges whose fingerprints differ.
   package var ranges: [(lower: MemberKey, upper: MemberKey)] = []
 

@@ -1,10 +1,6 @@
-/// Tracks anti-entropy with one peer, in order to detect stalls and pace fallback streams.
+/// Tracks whether digests get through to one peer, and paces the streams to it.
 package struct Exchange: Sendable {
   package let peer: MemberKey
-  /// The number of consecutive requests to the peer that returned nothing new.
-  package var noProgressCount = 0
-  /// One of the members in the last request, as this node held it then.
-  var requested: DigestEntry?
   /// A member of which the peer has an old version, and when this node first saw that.
   var lack: (key: MemberKey, version: Version, since: Instant)?
   /// The number of consecutive digests that the peer didn't answer.
@@ -12,23 +8,19 @@ package struct Exchange: Sendable {
   /// The number of consecutive digests showing that the peer doesn't know this node.
   var introductionCount = 0
 
-  /// When the first of the current requests or digests went unanswered.
-  private var stalledAt: Instant = .zero
+  /// When the first of the unanswered digests left.
+  private var unansweredAt: Instant = .zero
 
-  /// Whether a request or a digest is waiting for its answer.
-  private var isWaiting: Bool { noProgressCount > 0 || unansweredCount > 0 }
-
-  /// Returns whether the exchange has stalled, which suggests that packets aren't getting through.
+  /// Returns whether packets can't even compare the two nodes, so that a stream has to.
   ///
   /// A link that is filling up also delays answers, but flow control notices that within a second.
   func isStuck(_ node: borrowing LocalNode) -> Bool {
-    (noProgressCount >= Self.stuckThreshold || unansweredCount > Self.stuckThreshold)
-      && node.clock.since(stalledAt) >= 2 * node.interval
+    unansweredCount > Self.stuckThreshold && node.clock.since(unansweredAt) >= 2 * node.interval
   }
 
-  /// Records that this node is about to wait for an answer.
-  mutating func beginWaiting(at now: Instant) {
-    if !isWaiting { stalledAt = now }
+  mutating func awaitAnswer(at now: Instant) {
+    if unansweredCount == 0 { unansweredAt = now }
+    unansweredCount += 1
   }
 
   package static let stuckThreshold = 3
@@ -67,7 +59,6 @@ package struct Exchange: Sendable {
   /// Resets the exchange, because both nodes have the same state.
   package mutating func reset() {
     lack = nil
-    noProgressCount = 0
     unansweredCount = 0
     introductionCount = 0
     streamBackoff = .zero

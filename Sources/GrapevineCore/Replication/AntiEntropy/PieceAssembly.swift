@@ -19,20 +19,11 @@ package struct PieceAssembly: Sendable {
     let hash: UInt64
     let totalSize: Int
     var grownAt: Instant
-    /// The pieces so far, sorted by offset.
+    var prefix: [UInt8] = []
+    /// The pieces that don't join the prefix yet, sorted by offset.
     ///
     /// They may overlap, because a push and a later pull cut a section differently.
     var pieces: [(offset: Int, bytes: [UInt8])] = []
-
-    var prefixSize: Int {
-      pieces.reduce(0) { $1.offset <= $0 ? max($0, $1.offset + $1.bytes.count) : $0 }
-    }
-
-    /// The section, or nil if a piece is missing.
-    var whole: [UInt8]? {
-      guard prefixSize == totalSize else { return nil }
-      return pieces.reduce(into: []) { $0 += $1.bytes.dropFirst($0.count - $1.offset) }
-    }
   }
 
   /// The incomplete sections, oldest first.
@@ -40,16 +31,18 @@ package struct PieceAssembly: Sendable {
 
   /// The maximum number of incomplete sections; a further one replaces the oldest.
   package static let limit: Int = 64
-  /// The maximum number of pieces for one section.
+  /// The maximum number of pieces of one section that wait for an earlier one.
   package static let pieceLimit: Int = 128
 
   package init() {}
 
   package var count: Int { partials.count }
+  /// The bytes that have arrived in order.
+  var size: Int { partials.reduce(0) { $0 + $1.prefix.count } }
 
   /// Returns the number of leading bytes that have arrived of a piece's incomplete section.
   func prefixSize(of piece: Piece) -> Int {
-    partials.last { $0.hash == piece.hash }?.prefixSize ?? 0
+    partials.last { $0.hash == piece.hash }?.prefix.count ?? 0
   }
 
   /// Stores a piece, and returns the section if it is now complete and intact.
@@ -59,14 +52,23 @@ package struct PieceAssembly: Sendable {
       known.map { partials.remove(at: $0) }
       ?? Partial(hash: piece.hash, totalSize: piece.totalSize, grownAt: now)
     let place = (piece.offset, piece.content.count)
-    if !partial.pieces.contains(where: { ($0.offset, $0.bytes.count) == place }) {
+    if piece.offset + piece.content.count > partial.prefix.count,
+      !partial.pieces.contains(where: { ($0.offset, $0.bytes.count) == place })
+    {
       let index = partial.pieces.partitionPoint { $0.offset > piece.offset }
       partial.pieces.insert((piece.offset, copy(bytes, piece.content)), at: index)
       partial.grownAt = now
     }
-    if let whole = partial.whole { return XXH64.hash(whole) == partial.hash ? whole : nil }
+    while let (offset, bytes) = partial.pieces.first, offset <= partial.prefix.count {
+      partial.prefix += bytes.dropFirst(partial.prefix.count - offset)
+      partial.pieces.removeFirst()
+    }
+    guard partial.prefix.count < partial.totalSize else {
+      return XXH64.hash(partial.prefix) == partial.hash ? partial.prefix : nil
+    }
     let size = partial.pieces.reduce(0) { $0 + $1.bytes.count }
-    guard partial.pieces.count < Self.pieceLimit, size < 2 * partial.totalSize else { return nil }
+    guard partial.pieces.count < Self.pieceLimit, size < 2 * min(partial.totalSize, 1 << 20)
+    else { return nil }
     if partials.count == Self.limit { partials.removeFirst() }
     partials.append(partial)
     return nil

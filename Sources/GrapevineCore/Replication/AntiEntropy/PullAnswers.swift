@@ -1,6 +1,7 @@
 /// Sends a peer what its pull or its digest shows that it lacks.
 struct PullAnswers: Sendable {
   var transfers: Transfers = Transfers()
+  var parcels: Parcels = Parcels()
   /// The time until which the last stream that this node has offered may still be opened.
   var streamExpectedUntil: Instant = .zero
 
@@ -22,25 +23,9 @@ struct PullAnswers: Sendable {
     at target: Endpoint,
     _ node: inout LocalNode
   ) -> Bool {
-    // This size leaves room for the end of the answer.
-    let (size, isPaced) = (Collector.capacity(node), pull.isPaced || !links.areFree)
-    let limit = min(node.configuration.burst, max(1, pull.window / PullRequest.answersPerWindow))
-    let isResumed =
-      diff.missing.first.flatMap { transfers.state(for: $0, of: peer, node.members) } != nil
-    var packer = SectionPacker(size: size, packetLimit: limit, pieceLimit: PullRequest.windowLimit)
-    // A stream is faster for much data, but fills the queue of a link that is already full.
-    var flags: Delta.Flags =
-      isPaced || !Self.needsStream(diff, node)
-      ? pack(diff.missing, into: &packer, for: peer, links, &node) : .stream
-    let rest = packer.packets.dropFirst(
-      isResumed ? (pull.offset ?? 0) / (size - Piece.overhead) : 0
-    )
-    var packets = rest.isEmpty ? [[]] : Array(rest)
-    let isFree = links.areFree && (!pull.isPaced || pull.window == PullRequest.windowLimit)
-    if !isFree, pull.offset != nil, packets.count > limit {
-      packets.removeLast(packets.count - limit)
-      flags.insert(.more)
-    }
+    var (packets, flags) =
+      pull.wantsParcel
+      ? packParcel(pull, diff, for: peer, node) : packEntries(pull, diff, links, for: peer, &node)
     if flags.contains(.stream), links.own != .free, !reserveStream(node) { flags.remove(.stream) }
     Signal.answer(pull.sequence, packetCount: UInt8(packets.count))
       .writeSection(of: node.key, to: &packets[packets.count - 1])
@@ -97,6 +82,52 @@ struct PullAnswers: Sendable {
       }
       if start != nil { node.metrics.deltasOut += 1 }
     }
+  }
+
+  private mutating func packParcel(
+    _ pull: PullRequest,
+    _ diff: DigestDiff,
+    for peer: MemberKey,
+    _ node: borrowing LocalNode
+  ) -> ([[UInt8]], Delta.Flags) {
+    guard let item = diff.missing.first, let slot = node.members.slot(of: item.key) else {
+      return ([[]], [])
+    }
+    var record = node.members[slot]
+    record.state = transfers.state(for: item, of: peer, node.members) ?? record.state
+    transfers.keep(record, for: peer, node)
+    let pieces = parcels.parcel(of: record, after: item.replica, for: peer, node)?
+      .pieces(from: pull.offset ?? 0, count: (pull.window + 1) / 2, size: Collector.capacity(node))
+    return (pieces ?? [[]], .more)
+  }
+
+  private mutating func packEntries(
+    _ pull: PullRequest,
+    _ diff: DigestDiff,
+    _ links: Links,
+    for peer: MemberKey,
+    _ node: inout LocalNode
+  ) -> ([[UInt8]], Delta.Flags) {
+    // This size leaves room for the end of the answer.
+    let (size, isPaced) = (Collector.capacity(node), pull.isPaced || !links.areFree)
+    let limit = min(node.configuration.burst, max(1, pull.window / PullRequest.answersPerWindow))
+    let isResumed =
+      diff.missing.first.flatMap { transfers.state(for: $0, of: peer, node.members) } != nil
+    var packer = SectionPacker(size: size, packetLimit: limit, pieceLimit: PullRequest.windowLimit)
+    // A stream is faster for much data, but fills the queue of a link that is already full.
+    var flags: Delta.Flags =
+      isPaced || !Self.needsStream(diff, node)
+      ? pack(diff.missing, into: &packer, for: peer, links, &node) : .stream
+    let rest = packer.packets.dropFirst(
+      isResumed ? (pull.offset ?? 0) / (size - Piece.overhead) : 0
+    )
+    var packets = rest.isEmpty ? [[]] : Array(rest)
+    let isFree = links.areFree && (!pull.isPaced || pull.window == PullRequest.windowLimit)
+    if !isFree, pull.offset != nil, packets.count > limit {
+      packets.removeLast(packets.count - limit)
+      flags.insert(.more)
+    }
+    return (packets, flags)
   }
 
   /// Fills an answer, in which the members take turns, and returns its flags.

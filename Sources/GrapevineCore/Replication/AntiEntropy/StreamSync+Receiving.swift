@@ -1,4 +1,4 @@
-// The receiving side of a stream exchange: handles the peer's digest and reassembles snapshots.
+// The receiving side of a stream exchange: handles the peer's digest.
 extension StreamSync {
   /// Handles a piece of the peer's digest, which must begin where the last one ended.
   ///
@@ -29,58 +29,5 @@ extension StreamSync {
     if !diff.tombstones.isEmpty { sendTombstones(diff.tombstones, &node) }
     expectedDigestKey = range.upper < .highest ? MemberKey(rawValue: range.upper.rawValue + 1) : nil
     return diff.confirmedVersion
-  }
-
-  /// Buffers a piece of a snapshot, and applies the snapshot once it is complete.
-  ///
-  /// `othersSize` is the memory that other streams' partial snapshots use.
-  mutating func stage(
-    _ section: Section,
-    _ bytes: Span<UInt8>,
-    othersSize: Int,
-    _ node: inout LocalNode
-  ) throws(MalformedDatagram) -> Bool {
-    guard let state = section.state else { return false }
-    guard state.isContinued || beginSnapshot(of: section.key) else {
-      throw .malformed
-    }
-    guard section.key != node.key, let slot = node.members.slot(of: section.key) else {
-      // Discard the buffered pieces. If the member reappeared, its snapshot would be missing the
-      // piece that is skipped here.
-      staged = nil
-      return true
-    }
-    var snapshot = StagedSnapshot(state)
-    if state.isContinued {
-      // Ignore the rest of a snapshot whose start was dropped because the member was unknown.
-      guard let staged, staged.key == section.key,
-        staged.snapshot.isContinued(by: state)
-      else {
-        self.staged = nil
-        return false
-      }
-      snapshot = staged.snapshot
-    }
-    staged = nil
-    if let runs = section.retained {
-      guard snapshot.retain(runs, bytes),
-        snapshot.retainedCount <= UInt64(node.configuration.entryLimits.entryCount)
-      else { throw .malformed }
-    }
-    guard snapshot.add(state, bytes, limits: node.configuration.entryLimits) else {
-      throw .malformed
-    }
-    guard node.checkCapacity(for: othersSize + snapshot.footprint, slot) else { return false }
-    guard state.isComplete else {
-      staged = (section.key, snapshot)
-      return true
-    }
-    guard let outcome = node.apply(snapshot, to: slot) else { return false }
-    if outcome.isForeign, node.members.isLive(slot), !hasSeenForeignState {
-      // Two processes wrote under one identity. Only a new instance can repair that.
-      hasSeenForeignState = true
-      node.forceNewGeneration(slot)
-    }
-    return outcome.isNew
   }
 }

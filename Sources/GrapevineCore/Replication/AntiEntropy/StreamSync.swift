@@ -22,32 +22,19 @@ struct StreamSync: Sendable {
   var hasSentDone = false
 
   // MARK: Receiving
-  var staged: (key: MemberKey, snapshot: StagedSnapshot)?
-  /// The member of the most recent snapshot, and the number of snapshots started for that member.
-  private var lastSnapshot: (key: MemberKey, count: Int)?
+  var snapshots: SnapshotReader = SnapshotReader()
   /// The key at which the peer's digest must resume; nil once all of it has arrived.
   var expectedDigestKey: MemberKey? = .lowest
   var hasReceivedDone = false
-  /// Whether a snapshot has contradicted a local replica.
-  ///
-  /// The replica's owner is then forced to start a new instance, at most once per stream.
-  var hasSeenForeignState = false
   var hasProgress = false
   /// The turn of an outbound stream; nil for an inbound one.
   var download: Download?
-
-  /// The maximum number of snapshots of one member per stream.
-  ///
-  /// Several snapshots are needed if the owner compacts its tombstones during the exchange.
-  private static let snapshotLimit = 8
 
   init(for session: StreamSession, shouldAnnouncePeer: Bool, _ node: borrowing LocalNode) {
     stream = session.id
     download = session.isInbound ? nil : Download(isOneWay: session.owner == .download, node)
     self.shouldAnnouncePeer = shouldAnnouncePeer
   }
-
-  var stagedSize: Int { staged?.snapshot.footprint ?? 0 }
 
   /// Whether this side has queued its digest and its whole reply to the peer's digest.
   var hasQueuedAll: Bool {
@@ -61,19 +48,5 @@ struct StreamSync: Sendable {
     guard current.index == pending.count else { return }
     pending = []
     current.index = 0
-  }
-
-  /// Records the start of a snapshot; returns false if it is out of order or over the limit.
-  ///
-  /// Even a short snapshot costs a scan of the member's whole replica, so the number of snapshots
-  /// is limited.
-  mutating func beginSnapshot(of key: MemberKey) -> Bool {
-    var count = 1
-    if let last = lastSnapshot, last.key >= key {
-      count += last.count
-      guard last.key == key, count <= Self.snapshotLimit else { return false }
-    }
-    lastSnapshot = (key, count)
-    return true
   }
 }

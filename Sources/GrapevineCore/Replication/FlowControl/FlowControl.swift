@@ -27,7 +27,7 @@ struct FlowControl: Sendable {
   mutating func addGap(
     _ hint: Hint,
     from source: MemberKey,
-    _ cause: Gaps.Cause,
+    _ cause: Gap.Cause,
     lead: Int = 0,
     _ node: borrowing LocalNode
   ) {
@@ -38,7 +38,7 @@ struct FlowControl: Sendable {
     let lag = max(roundTrip.quarter, lead * roundTrip.half) + skew
     let wait = links(to: hint.key, at: now).areFree ? lag : 4 * roundTrip
     let due = cause == .push && !isDetached ? now.advanced(by: wait + Collector.delay.quarter) : now
-    pulls.addGap(hint, from: source, cause, at: due)
+    pulls.addGap(hint, from: source, cause, at: due, node)
   }
 
   /// Counts the bytes of pushes that this node has sent or received.

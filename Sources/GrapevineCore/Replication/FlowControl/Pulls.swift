@@ -12,6 +12,7 @@ struct Pulls: Sendable {
     var offset: Int = 0
     /// Whether the members are only next in turn, and may have no changes.
     var isSweep: Bool = false
+    var wantsParcel: Bool = false
   }
 
   /// How a large backlog should travel.
@@ -40,9 +41,7 @@ struct Pulls: Sendable {
 
   var gaps: Gaps = Gaps()
   var window: PullWindow = PullWindow()
-  /// Whether to open a stream, because packets bring no updates.
-  var needsStream: Bool = false
-  private var failures: FailedPulls = FailedPulls()
+  private(set) var failures: FailedPulls = FailedPulls()
   private(set) var dueAt: Instant = .never
   /// When most answers last waited in queues.
   private(set) var busyAt: Instant = .zero
@@ -75,14 +74,31 @@ struct Pulls: Sendable {
   }
 
   /// Records that `source` has a newer version of a member, to be pulled at `due`.
-  mutating func addGap(_ hint: Hint, from source: MemberKey, _ cause: Gaps.Cause, at due: Instant) {
-    gaps.add(hint, from: source, cause, at: due)
+  mutating func addGap(
+    _ hint: Hint,
+    from source: MemberKey,
+    _ cause: Gap.Cause,
+    at due: Instant,
+    _ node: borrowing LocalNode
+  ) {
+    gaps.add(
+      Gap.Sign(version: hint.version, source: source, cause: cause, dueAt: due),
+      of: hint.key,
+      node
+    )
     dueAt = min(dueAt, due)
+  }
+
+  /// Records that a stream gets its chance to bring what a peer was asked for.
+  mutating func recordStreamAttempt(at peer: MemberKey) {
+    for key in open.first(where: { $0.plan.peer == peer })?.plan.members ?? [] {
+      gaps.update(key) { if $0.way == .packets { $0.way = .stream } }
+    }
   }
 
   /// Closes a member's gap if the replica has reached its version.
   mutating func closeGap(of key: MemberKey, at version: Version, now: Instant) {
-    guard let due = gaps.close(key, at: version) else { return }
+    guard let due = gaps.close(key, at: version, now: now) else { return }
     dueAt = min(dueAt, max(due, now))
   }
 
@@ -118,12 +134,14 @@ struct Pulls: Sendable {
       // The changes of a detached member come from an overload, which a stream would pass on.
       let isFree = route == .either && !plan.members.contains(where: detached.contains)
       let isPaced = route != .stream && (plan.isPaced || !isFree)
-      let terms = PullRequest(
+      let isUnlimited = isFree && !window.isBackingOff && !plan.wantsParcel
+      var terms = PullRequest(
         sequence: sequence,
-        window: isFree && !window.isBackingOff ? PullRequest.windowLimit : window.size,
+        window: isUnlimited ? PullRequest.windowLimit : window.size,
         isPaced: isPaced,
         offset: plan.offset
       )
+      terms.wantsParcel = plan.wantsParcel
       AntiEntropy.pull(plan.members, on: terms, from: node.members.endpoint(inSlot: slot), &node)
       let (now, time) = (node.clock, window.timeout(for: plan.peer, link, node))
       let end = now.advanced(by: time)
@@ -192,16 +210,12 @@ struct Pulls: Sendable {
     let hasProgress = pull.hasProgress || hasGrown
     let wasResponsive = failures.isResponsive(pull.plan.peer, node.members)
     failures.record(pull.plan.peer, isSilent: pull.packetCount == 0)
-    if hasProgress {
-      failures.recordProgress()
-    } else if pull.packetCount < pull.end?.packetCount ?? .max {
-      if failures.recordLoss(of: pull.plan, node) { needsStream = true }
-    } else if pull.plan.isSweep {
-      failures.recordUnchanged(pull.plan.members)
-    }
     var pause = TimeAmount.zero
     if let (flags, packetCount) = pull.end {
       if pull.packetCount < packetCount { window.recordLoss(sentAt: pull.sentAt, now: node.clock) }
+      if packetCount > 1 {
+        failures.record(pull.plan.peer, isTruncated: pull.packetCount == 1, &node)
+      }
       sweep.record(pull.plan, answerSize: pull.size, isCut: flags.contains(.more), node)
       // Give a stream time to bring the rest, and the peer time to close the same gap.
       pause = flags.contains(.stream) ? node.interval.half : hasProgress ? .zero : Sweep.restTime
@@ -211,10 +225,22 @@ struct Pulls: Sendable {
       window.recordTimeout(sentAt: pull.sentAt, node)
     }
     let due = node.clock.advanced(by: pause)
-    // The peer has the change, and its stream only waits for the current download.
-    let isQueued = route == .stream && pull.end?.flags.contains(.stream) == true
-    gaps.retry(pull.plan, at: due, inVain: !hasProgress && !isQueued, detached, &node)
-    if let prefix = pull.unfinished, prefix.offset > 0 { gaps.resume(prefix) }
+    let outcome: Gap.Outcome =
+      hasProgress
+      ? .progress
+      : pull.end?.flags.contains(.stream) == true
+        ? .needsStream(isQueued: route == .stream)
+        : pull.packetCount < pull.end?.packetCount ?? .max ? .lost : .nothing
+    failures.record(outcome, now: node.clock)
+    let isAvoided = { [failures] in detached.contains($0) || failures.isSilent($0) }
+    for key in pull.plan.members {
+      gaps.update(key) { gap in
+        if let prefix = pull.unfinished, prefix.key == key, prefix.offset > 0 || gap.wantsParcel {
+          gap.prefix = prefix
+        }
+        gap.retry(after: outcome, of: pull.plan.peer, at: due, avoiding: isAvoided, &node)
+      }
+    }
   }
 
   private mutating func nextPlan(_ neighbors: [MemberKey], _ node: inout LocalNode) -> Plan? {

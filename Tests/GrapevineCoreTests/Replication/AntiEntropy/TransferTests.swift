@@ -10,12 +10,14 @@ struct TransferTests {
   }
 
   /// Pulls the node's own entries with room for two packets, and returns the pieces of the answer.
-  private static func pull(from offset: Int?, by member: Int = 0, _ stage: inout Stage) throws
+  private static func pull(from offset: Int?, by member: Int = 0, asParcel: Bool = false, _ stage: inout Stage) throws
     -> [Piece]
   {
     var bytes: [UInt8] = []
     DigestRange(lower: .lowest, upper: .highest, body: .wanted(count: 2)).write(to: &bytes)
-    PullRequest(sequence: 1, window: 8, isPaced: true, offset: offset).entry.write(to: &bytes)
+    var terms = PullRequest(sequence: 1, window: 8, isPaced: true, offset: offset)
+    terms.wantsParcel = asParcel
+    terms.entry.write(to: &bytes)
     DigestEntry(key: stage.engine.ownKey, progress: .none, statusHash: MemberStatus().shortHash)
       .write(to: &bytes)
     stage.forget()
@@ -49,6 +51,19 @@ struct TransferTests {
     #expect(pieces.reduce(0) { $0 + $1.content.count } == pieces.first?.totalSize)
     try Self.write(1, size: Piece.entrySizeLimit, to: &stage)
     #expect(try Self.pull(from: nil, by: 1, &stage).isEmpty)
+  }
+
+  @Test func `a parcel continues at any offset, and waits for memory`() throws {
+    var stage = Stage(9)
+    try Self.write(1, size: 1 << 20, to: &stage)
+    func start(_ offset: Int, by member: Int) throws -> Int? {
+      try Self.pull(from: offset, by: member, asParcel: true, &stage).first?.offset
+    }
+    for member in 0..<8 { #expect(try start(900_001, by: member) == 900_001) }
+    #expect(try start(Int(UInt32.max), by: 0) == 0)
+    #expect(try start(0, by: 8) == nil)
+    stage.run(for: .seconds(3))
+    #expect(try start(0, by: 8) == 0)
   }
 
   @Test(.slow) func `a transfer beyond the limit replaces the oldest, and an idle one ends`() throws

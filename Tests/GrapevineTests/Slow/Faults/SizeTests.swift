@@ -88,6 +88,15 @@ struct SizeTests {
     }
   }
 
+  @Test func `The largest values arrive in both directions at a host without TCP`() async throws {
+    let lab = try NetworkLab(hosts: 4)
+    let nodes = try await lab.startAll(interval: interval)
+    try lab.run("ip rule add ipproto tcp blackhole", on: 4)
+    try await exchange("large 1 1048576", nodes)
+    try await exchange("small 1 8", nodes)
+    #expect(try await nodes[3].metric("streamsFailed") > 0)
+  }
+
   /// Lowers the MTU at the switch, which drops large datagrams and large TCP segments alike.
   @Test func `Data that is too large for a path doesn't block small updates`() async throws {
     let lab = try NetworkLab(hosts: 4)
@@ -111,6 +120,9 @@ struct SizeTests {
     #expect(value.text == "size none")
     for node in nodes {
       #expect(node.first("event down", after: start) == nil, "\(transcripts(nodes))")
+    }
+    try await eventually("the host says that it is behind") {
+      nodes[3].first("log warning d: a member's changes don't arrive", after: start) != nil
     }
     try lab.run("ip link set port4 mtu 1500")
     try await agree(nodes, within: .seconds(60))

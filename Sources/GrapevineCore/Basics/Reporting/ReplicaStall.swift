@@ -1,0 +1,21 @@
+/// A live member whose newer changes this node knows of, but can't get.
+package struct ReplicaStall: Sendable, Hashable {
+  /// What has failed.
+  package enum Reason: String, Sendable {
+    /// The answers to pulls are lost, and no stream has helped.
+    case packets
+    /// Streams fail, and no peer has sent the change in packets instead.
+    case streams
+    /// A limit of this node refuses the change.
+    case limit
+    /// The peers answer, but with nothing that fits the replica.
+    case unavailable
+  }
+
+  package let member: MemberID
+  package let reason: Reason
+  package let duration: TimeAmount
+
+  /// The time without progress from which a replica counts as behind.
+  package static var threshold: TimeAmount { .seconds(10) }
+}

@@ -1,0 +1,88 @@
+import GrapevineCore
+import GrapevineSimulation
+import TestSupport
+import Testing
+
+/// Tests paths that let only packets or only streams through, or neither for large changes.
+@Suite(.computing) struct BlockedPathTests {
+  private func formed(_ change: (inout GossipConfiguration) -> Void = { _ in }) throws -> Simulation {
+    var configuration = GossipConfiguration()
+    change(&configuration)
+    let simulation = Simulation.cluster(3, seed: 1, configuration: configuration)
+    try simulation.run(for: .seconds(3))
+    return simulation
+  }
+
+  private func large(_ size: Int, _ byte: UInt8 = 1) -> [Change] {
+    [.set(key: "large", value: Array(repeating: byte, count: size)), .set("small", to: byte)]
+  }
+
+  private func stalls(at node: Int, _ simulation: Simulation) -> [ReplicaStall.Reason] {
+    simulation.read(node) { $0.report(now: $1).stalls.map(\.reason) }
+  }
+
+  private func details(at node: Int, _ simulation: Simulation) -> [Detail] {
+    simulation.events(of: node).compactMap {
+      if case .detail(let detail) = $0.event { detail } else { nil }
+    }
+  }
+
+  @Test(arguments: BlockedPath.allCases)
+  func `a large value and the write after it arrive in both directions`(path: BlockedPath) throws {
+    let simulation = try formed()
+    path.apply(to: 2, in: simulation)
+    for node in [0, 2] { try simulation.update(node, large(100_000)) }
+    try simulation.requireConvergence(within: .seconds(8))
+    #expect(simulation.sum(\.packetBytesOut) + simulation.sum(\.streamBytesOut) < 800_000)
+  }
+
+  @Test(arguments: [10, 300_000]) func `a snapshot arrives without streams`(size: Int) throws {
+    let simulation = try formed { ($0.compactThreshold, $0.tombstoneAge) = (1, .seconds(1)) }
+    try simulation.update(0, [.set("gone", to: ""), .set("kept", to: "")])
+    try simulation.requireConvergence(within: .seconds(1))
+    BlockedPath.allTCP.apply(to: 2, in: simulation)
+    simulation.isolate([2])
+    try simulation.update(0, [.delete(key: "gone")] + large(size))
+    try simulation.run(for: .seconds(5))
+    simulation.healAll()
+    try simulation.requireConvergence(within: .seconds(10))
+    #expect(simulation.engine(at: 2).metrics.snapshotsIn == 1)
+  }
+
+  @Test(.slow) func `parcels survive losses, and a writer that keeps overwriting`() throws {
+    let simulation = try formed()
+    simulation.conditions.loss = .percent(10)
+    BlockedPath.allTCP.apply(to: 0, in: simulation)
+    for byte in UInt8(1)...20 {
+      try simulation.update(0, large(300_000, byte))
+      try simulation.run(for: .milliseconds(500))
+    }
+    #expect(simulation.engine(at: 2).metrics.entriesIn >= 4)
+    try simulation.requireConvergence(within: .seconds(20))
+  }
+
+  @Test func `a node reports once that it is behind, until it has caught up`() throws {
+    let simulation = try formed()
+    simulation.setLinks(of: 2, LinkRule(datagramSizeLimit: 1_150, rejectsStreams: true))
+    try simulation.update(0, large(5_000))
+    try simulation.run(for: .seconds(9))
+    #expect(stalls(at: 2, simulation).isEmpty)
+    try simulation.run(for: .seconds(30))
+    #expect(stalls(at: 2, simulation) == [.packets] && stalls(at: 1, simulation).isEmpty)
+    let details = details(at: 2, simulation)
+    #expect(details.count { if case .behind = $0 { true } else { false } } == 1)
+    #expect(details.count { if case .losesLargePackets = $0 { true } else { false } } == 1)
+    simulation.setLinks(of: 2, nil)
+    try simulation.requireConvergence(within: .seconds(5))
+    #expect(stalls(at: 2, simulation).isEmpty)
+  }
+
+  @Test func `parcels don't repeat what a limit refuses`() throws {
+    let simulation = try formed { $0.remoteStateLimit = 50_000 }
+    BlockedPath.allTCP.apply(to: 0, in: simulation)
+    try simulation.update(0, large(100_000))
+    try simulation.run(for: .seconds(40))
+    #expect(stalls(at: 2, simulation) == [.limit])
+    #expect(simulation.traffic(of: 2).packetBytesIn < 100_000)
+  }
+}
