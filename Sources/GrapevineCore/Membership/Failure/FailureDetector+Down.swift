@@ -74,6 +74,9 @@ extension FailureDetector {
       suspicions[index].dueAt = Self.nextPingTime(node)
       return false
     }
+    guard hasTimedOut || !comebacks.keepsStalling(suspicion.key, now: node.clock) else {
+      return false
+    }
     if !isConfirmed, hasTimedOut { node.metrics.loneVerdicts += 1 }
     if isConfirmed || hasTimedOut { return true }
     // Don't wait for a second observer if no healthy peer has been heard from since just before the
@@ -140,9 +143,15 @@ extension FailureDetector {
   ) -> Bool? {
     let isUnverified =
       needsChallenge(claim, slot, &node) || (isPushed && injectsChallenge(claim, slot, &node))
-    guard isUnverified else { return nil }
-    exits.recordReport(about: node.members.key(inSlot: slot), at: node.clock)
-    return challenges.begin(claim, slot, grace: Self.grace(node), &node)
+    // The reporter may not know that a suspect keeps stalling, so this node decides for itself.
+    let key = node.members.key(inSlot: slot)
+    let isPremature =
+      claim.status.state == .down && node.members.isLive(slot)
+      && claim.status.incarnation == node.members.status(slot).incarnation
+      && comebacks.keepsStalling(key, now: node.clock)
+    guard isUnverified || isPremature else { return nil }
+    exits.recordReport(about: key, at: node.clock)
+    return isUnverified && challenges.begin(claim, slot, grace: Self.grace(node), &node)
   }
 
   /// Returns whether a report declares a live member down without local evidence to support it.

@@ -25,8 +25,11 @@ extension FailureDetector {
   ) -> Refutation {
     node.members.update(node.slot) { $0.status = MemberStatus(incarnation: incarnation + 1) }
     node.metrics.refutations += 1
-    if isDown { resetSilenceTimers(&node) }
-    return isDown ? .down : .suspicion
+    guard isDown else { return .suspicion }
+    resetSilenceTimers(&node)
+    // The other members may only have seemed to stall.
+    comebacks = Comebacks()
+    return .down
   }
 
   /// Returns the status that this node reports for itself in reply to `claim`.

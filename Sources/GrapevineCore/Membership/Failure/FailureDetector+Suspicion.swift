@@ -86,6 +86,7 @@ extension FailureDetector {
     if node.outbox.reportsDetails { node.emitSuspicionChange(of: slot, before: before) }
     if after.incarnation > before.incarnation {
       challenges.handleNewIncarnation(after.incarnation, of: key, &node)
+      if isLive { comebacks.recordRefutation(by: key, wasDown: before.state == .down, node) }
     }
     let wasOnRings = before.state == .alive && before.suspectedBy.isEmpty
     let isOnRings = isLive && after.suspectedBy.isEmpty

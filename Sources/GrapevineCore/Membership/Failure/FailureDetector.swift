@@ -17,6 +17,7 @@ struct FailureDetector: Sendable {
   var suspicions = SuspicionList()
   var challenges = Challenges()
   var exits = ExitChecks()
+  var comebacks: Comebacks = Comebacks()
   var timedPing = TimedPing()
 
   var health: LocalHealth
@@ -92,6 +93,7 @@ struct FailureDetector: Sendable {
   /// Drops the suspicion and the observation of a removed member.
   mutating func forget(_ key: MemberKey, _ node: inout LocalNode) {
     endSuspicion(of: key, &node)
+    comebacks.forget(key)
     if let index = observations.index(of: key) { observations.remove(at: index) }
   }
 }
