@@ -6,6 +6,7 @@ enum PacketRole: Int, CaseIterable {
   /// A delta that begins with a piece of a large entry.
   case piece
   case hint
+  /// A push that may go straight to every member: a shared one, or one with an exit mark.
   case sharedPush
   /// The first hop of a push about statuses or new members.
   case statusPush
@@ -30,7 +31,13 @@ enum PacketRole: Int, CaseIterable {
       switch section.signal {
       case .hints: self = .hint
       case .turn: self = .sharedPush
-      case nil where section.claim != nil && header.hops == 1: self = .statusPush
+      case nil where section.claim != nil && header.hops == 1:
+        self = .statusPush
+        while header.arc.lower == header.arc.upper, !reader.isAtEnd,
+          let next = try? Section.readValidated(bytes, &reader)
+        {
+          if next.exit != nil { self = .sharedPush }
+        }
       default: return nil
       }
     default: return nil

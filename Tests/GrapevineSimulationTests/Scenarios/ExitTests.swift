@@ -35,6 +35,14 @@ import Testing
     #expect(Self.detections(simulation).allSatisfy { $0 == [.exit] })
   }
 
+  @Test(arguments: [(6, 3), (16, 3), (20, 5)])
+  func `processes that are killed together are known within 20 ms`(count: Int, killed: Int) throws {
+    let simulation = try Self.settled(count)
+    for node in 0..<killed { simulation.crash(node, .process) }
+    try simulation.run(for: .milliseconds(20))
+    #expect(Self.detections(simulation).allSatisfy { $0 == Array(repeating: .exit, count: killed) })
+  }
+
   @Test func `only its observers check a killed process`() throws {
     let simulation = try Self.settled(32)
     let before = simulation.nodeIndices.map(simulation.traffic(of:))

@@ -36,6 +36,8 @@ struct ExitChecks: Sendable {
   }
 
   private var checks: [Check] = []
+  /// The member of the last mark, and when that mark arrived.
+  private var lastMark: (key: MemberKey, at: Instant)?
 
   /// The maximum number of concurrent checks.
   static let limit = 64
@@ -43,6 +45,9 @@ struct ExitChecks: Sendable {
   static let attemptLimit = 4
   /// The minimum time to wait for an ack.
   static let minimumAckTimeout = TimeAmount.milliseconds(5)
+
+  /// The time within which the marks of two members show that processes have ended together.
+  private static var groupTime: TimeAmount { .milliseconds(500) }
 
   var count: Int { checks.count }
 
@@ -52,7 +57,7 @@ struct ExitChecks: Sendable {
   /// Records that an observer saw its liveness connection to a suspected member close.
   ///
   /// `needsSecond` is false if there is no other observer. One report is then enough to confirm
-  /// each pending check.
+  /// each pending check. The same holds if processes end together, and may be those observers.
   mutating func record(
     _ mark: ExitMark,
     about key: MemberKey,
@@ -62,10 +67,12 @@ struct ExitChecks: Sendable {
     if checks.count < Self.limit, !checks.contains(where: { $0.key == key }) {
       checks.append(Check(key: key, first: mark, silentSince: now))
     }
+    let last = exchange(&lastMark, with: (key, now))
+    let isGroup = last.map { $0.key != key && now.since($0.at) < Self.groupTime } == true
     for index in checks.indices where !checks[index].isConfirmed {
       let check = checks[index]
       let isSecond = check.key == key && check.first.observer != mark.observer
-      guard isSecond || !needsSecond else { continue }
+      guard isSecond || !needsSecond || isGroup else { continue }
       checks[index].confirm(at: now)
       checks[index].isCheckedByOthers = isSecond && check.first.isChecked && mark.isChecked
     }

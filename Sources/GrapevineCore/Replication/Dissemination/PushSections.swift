@@ -4,6 +4,7 @@ struct PushSections: Sendable {
   /// Whether the push has only status changes, which are rate limited; see ``PushHeader``.
   private(set) var isRateLimited = true
   private(set) var includesSelf = false
+  private(set) var hasMark: Bool = false
   /// Whether the push has only one member's status, and a checked exit mark for it.
   private(set) var isOneCheckedMark: Bool = false
   private var memberCount: Int = 0
@@ -29,7 +30,7 @@ struct PushSections: Sendable {
     ExitMark(incarnation: record.status.incarnation, observer: own, isChecked: isChecked)
       .write(to: &bytes)
     Section.end(mark, in: &bytes)
-    isOneCheckedMark = isChecked && memberCount == 1
+    (hasMark, isOneCheckedMark) = (true, isChecked && memberCount == 1)
   }
 
   /// Adds a member's pending section if all of it fits, and otherwise adds nothing.

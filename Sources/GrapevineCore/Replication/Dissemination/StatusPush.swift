@@ -63,7 +63,10 @@ extension StatusPush {
   {
     pending.exits.removeAll { $0.key == key }
     pending.exits.append((key, isChecked))
-    return add(status: key, outlook, &node)
+    pending.add(status: key)
+    // After a pause, the member would be down here, and others would challenge that instead.
+    nextPushAt = node.clock
+    return schedule(outlook, &node)
   }
 
   /// Pushes a new member that joined through this node.
@@ -167,14 +170,16 @@ extension StatusPush {
     let spared = sections.isOneCheckedMark && configuration.observerCount > 2 ? 1 : 0
     let treeCount = isFlooded(outlook, node) ? 1 : max(1, outlook.treeCount(node) - spared)
     if sections.isRateLimited {
-      // This node's refutation ignores the budget, because no other node can send it.
+      // This node's refutation and its marks ignore the budget, because no other node has them.
       let cost = min(treeCount * configuration.pushFanout, membershipBudget.capacity)
       let isAllowed = membershipBudget.consume(cost, now: node.clock)
-      guard isAllowed || sections.includesSelf else { return false }
+      guard isAllowed || sections.includesSelf || sections.hasMark else { return false }
     }
     count += 1
-    Trees(network: outlook, detached: DetachedMembers())
-      .start(sections.bytes, count: treeCount, &node)
+    let trees = Trees(network: outlook, detached: DetachedMembers())
+    // The members that would forward a mark may have ended too.
+    let isSent = sections.hasMark && trees.sendToEach(sections.bytes, &node)
+    if !isSent || outlook.isLossy { trees.start(sections.bytes, count: treeCount, &node) }
     return true
   }
 

@@ -44,6 +44,20 @@ package struct Trees {
     }
   }
 
+  /// Sends a push straight to every live member if it is small enough, and returns whether it did.
+  func sendToEach(_ sections: [UInt8], _ node: inout LocalNode) -> Bool {
+    let count = node.livePeerCount
+    guard !node.prefersContacts,
+      Self.fanout(among: count, size: sections.count, node.configuration) >= count
+    else { return false }
+    node.metrics.pushesOut += 1
+    for slot in node.members.liveSlots(on: Arc(excluding: node.key)) {
+      let key = node.members.key(inSlot: slot)
+      Self.send(sections, to: Branch(slot: slot, arc: Arc(lower: key, upper: key)), hops: 1, &node)
+    }
+    return true
+  }
+
   /// Returns whether this node passes on a push with this header.
   static func forwards(_ header: PushHeader, _ node: borrowing LocalNode) -> Bool {
     node.configuration.push == .tree && Int(header.hops) < node.configuration.pushHopLimit
