@@ -32,7 +32,7 @@ extension Engine {
       if let mark = section.exit { detector.record(mark, of: section.key, &node) }
       hasCheckedMark = hasCheckedMark || section.exit?.isChecked == true
       replication.handleSignal(of: section, bytes, isShared: isShared, from: peer, network, &node)
-      replication.record(section, outcome, isShared: isShared, from: peer, &node)
+      replication.record(section, outcome, after: head, isShared: isShared, from: peer, &node)
     }
     // An update about this node may have made it give up its name.
     guard !node.isSuperseded else { return }

@@ -25,6 +25,9 @@ extension Replication {
         confirmUpload(Upload.number(of: copy(bytes, changes.offset..<changes.end)), network, &node)
       }
       writes.collector.adopt(turn, now: node.clock)
+      if head.isForwardedFromAfar, writes.cleanRun.isLong(node) {
+        writes.collector.dropSpare(copy(bytes, changes.offset..<changes.end))
+      }
     }
     guard let (key, version) = PushHeader.offer(bytes, changes), node.members.contains(key) else {
       guard let turn else { return true }
@@ -85,11 +88,13 @@ extension Replication {
   mutating func record(
     _ section: Section,
     _ outcome: ApplyResult,
+    after head: PushHeader,
     isShared: Bool,
     from peer: MemberKey,
     _ node: inout LocalNode
   ) {
-    writes.cleanRun.record(section, isDirect: peer == section.key, isNew: outcome.hasProgress)
+    let isDirect = peer == section.key || head.isForwardedFromAfar && node.isFar(section.key)
+    writes.cleanRun.record(section, isDirect: isDirect, isNew: outcome.hasProgress)
     if outcome.hasProgress, section.claim == nil {
       // A piece has made progress only if it has completed its section.
       var size = section.state?.entries.count ?? 0

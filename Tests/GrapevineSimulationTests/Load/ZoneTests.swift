@@ -34,6 +34,21 @@ import Testing
     #expect(2 * size...copyLimit * size * 3 / 2 ~= simulation.crossedBytes - before)
   }
 
+  @Test(.slow, arguments: [3, 6, 12])
+  func `zones add little traffic on a network without losses`(size: Int) throws {
+    let packets = try [3, 0].map { count in
+      let simulation = try formed(size: size) { Regions.zone(of: $0, among: count) }
+      var before: Int = 0
+      for step in 0..<500 {
+        if step == 400 { before = simulation.sum(\.packetsOut) }
+        try simulation.set(step % size, "key", "\(step)")
+        try simulation.run(for: .milliseconds(50))
+      }
+      return simulation.sum(\.packetsOut) - before
+    }
+    #expect(packets[0] * 100 <= packets[1] * 125)
+  }
+
   @Test(.slow) func `a flood of broadcasts enters each zone once`() throws {
     let simulation = try formed(size: 18)
     let before = simulation.crossedBytes

@@ -16,6 +16,9 @@ package struct PushHeader: Hashable, Sendable {
     self.isLocal = isLocal
   }
 
+  /// Whether the push has taken the two hops that a flat one takes from another zone.
+  var isForwardedFromAfar: Bool { isLocal && hops == 2 }
+
   package func write(to bytes: inout [UInt8]) {
     bytes.append(hops | (isLocal ? Self.localFlag : 0))
     bytes.appendFixed(arc.lower.rawValue, size: 8)

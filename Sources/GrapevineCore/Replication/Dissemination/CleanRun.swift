@@ -10,7 +10,7 @@ struct CleanRun: Sendable {
 
   private static var lengthPerMember: Int { 16 }
 
-  /// Records a section, which `isDirect` if it came in a push from its own member.
+  /// Records a section, which `isDirect` if it came in its own member's push.
   mutating func record(_ section: Section, isDirect: Bool, isNew: Bool) {
     guard section.claim == nil, let version = section.state?.end else { return }
     if isNew, isDirect {

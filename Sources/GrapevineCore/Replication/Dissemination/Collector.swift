@@ -10,7 +10,16 @@ struct Collector: Sendable {
     var changes: [UInt8] = []
     var dueAt: Instant = .never
     /// The hashes of the last submissions.
-    var recent: [SequenceNumber] = []
+    private var recent: [SequenceNumber] = []
+
+    /// Records a submission, and returns whether it is no copy of a recent one.
+    mutating func isNew(_ sections: [UInt8]) -> Bool {
+      let number = Upload.number(of: sections)
+      guard !recent.contains(number) else { return false }
+      if recent.count == Collector.recentLimit { recent.removeFirst() }
+      recent.append(number)
+      return true
+    }
   }
 
   private(set) var turn: UInt32 = 0
@@ -98,12 +107,30 @@ struct Collector: Sendable {
     return mayWait && !isDirect
   }
 
+  /// Pushes a single copy, with a spare one for each other zone in which a member must forward it.
+  func shareOnce(_ sections: [UInt8], _ trees: Trees, _ node: inout LocalNode) {
+    if node.usesZones, trees.detached.isEmpty, node.members.liveCount <= 2 * node.zoneCounts.named {
+      // The two copies for each zone are enough for all its members.
+      if trees.sendToEach(Self.marked(sections, turn, by: node.key), &node) { return }
+    }
+    let (rank, count) = (rank(in: node.home, node), trees.laneCount(node))
+    trees.share(sections, turn: turn, in: Lane(ofRank: rank + 1, count: count), &node)
+    guard count > 1 else { return }
+    sendToOtherZones(sections, in: Lane(ofRank: rank, count: count), leastSize: 2, trees, &node)
+  }
+
+  /// Drops the spare copy of a push that another member has forwarded in this zone.
+  mutating func dropSpare(_ sections: [UInt8]) {
+    guard !batches.local.isNew(sections), batches.local.changes.starts(with: sections) else {
+      return
+    }
+    batches.local.changes.removeFirst(sections.count)
+  }
+
   /// Adds sections to the next push, unless they are a copy of recent ones.
   mutating func add(_ sections: [UInt8], isLocal: Bool, _ trees: Trees, _ node: inout LocalNode) {
-    let (number, limit) = (Upload.number(of: sections), Self.capacity(node) - sections.count)
-    guard !self[isLocal].recent.contains(number) else { return }
-    if self[isLocal].recent.count == Self.recentLimit { self[isLocal].recent.removeFirst() }
-    self[isLocal].recent.append(number)
+    guard self[isLocal].isNew(sections) else { return }
+    let limit = Self.capacity(node) - sections.count
     if self[isLocal].changes.count > limit { flush(isLocal: isLocal, trees, &node) }
     self[isLocal].changes += sections
     self[isLocal].dueAt = min(self[isLocal].dueAt, node.clock.advanced(by: Self.delay))
@@ -147,10 +174,12 @@ struct Collector: Sendable {
   private func sendToOtherZones(
     _ sections: [UInt8],
     in lane: Lane,
+    leastSize: Int = 1,
     _ trees: Trees,
     _ node: inout LocalNode
   ) {
     for zone in node.namedZones where zone.zone != node.configuration.zone {
+      guard zone.count(in: node.members) >= leastSize else { continue }
       // If a lane of a small zone has no member, another member gets both copies.
       let rank = rank(in: zone, node)
       let slot =

@@ -152,7 +152,7 @@ struct StatePush: Sendable {
       if isUrgent {
         trees.start(packet, count: packets.count > 1 ? 1 : trees.network.treeCount(node), &node)
       } else if isQuiet, cleanRun.isLong(node), trees.isFlat(size: size, node) {
-        trees.share(packet, turn: collector.turn, in: trees.ownLane(in: .all, node), &node)
+        collector.shareOnce(packet, trees, &node)
         submittedBase = nil
       } else if collector.submit(packet, isDirect: isAwaited || isQuiet, trees, &node) {
         submittedBase = submittedBase ?? base

@@ -66,9 +66,9 @@ extension Trees {
     ) { fanout(among: $0, afterHops: header.hops, size: size, $1) }
   }
 
-  /// Returns whether a shared push of `size` bytes goes straight to every member.
+  /// Returns whether a shared push of `size` bytes goes straight to every member, or each zone.
   func isFlat(size: Int, _ node: borrowing LocalNode) -> Bool {
-    !node.prefersContacts && !node.usesZones
+    !node.prefersContacts && node.zoneCounts.unnamed == 0
       && fanout(among: node.members.liveCount, size: size, node) >= node.livePeerCount
   }
 
