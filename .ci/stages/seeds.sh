@@ -19,6 +19,7 @@ same_twice simulate-messages --runs 15
 same_twice compare losses --nodes 16 --runs 10
 same_twice survey --nodes 16 --runs 10
 evaluated survey --nodes 48 --runs 100
+same_twice survey --bad-days --nodes 16 --runs 30
 same_twice survey-services --runs 40
 same_twice zones --nodes 24
 evaluated shard

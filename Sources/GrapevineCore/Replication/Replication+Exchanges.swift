@@ -92,6 +92,9 @@ extension Replication {
     delta.hasEntries = delta.hasEntries || section.state?.entries.isEmpty == false
     if outcome.hasProgress, section.claim == nil {
       writes.cleanRun.record(section, isDirect: false, isNew: true)
+      let isLate = node.isFar(peer) || !flow.pulls.isWaiting(for: peer)
+      let due = node.clock.advanced(by: flow.link.evidence.roundTrip ?? .zero)
+      hints.requests.recordRepair(section, by: peer, isLate: isLate, pushDueAt: due)
       hints.add(section.key, .repair, flow.state(at: node.clock), &node)
     }
     // On loaded links, the rest of a member's backlog is probably on its way in pushes.

@@ -67,6 +67,7 @@ extension Replication {
         else { continue }
         flow.addGap(hint, from: peer, .push, node)
       }
+    case .wantsHints: hints.handleRequest(by: peer)
     case .turn, .piece, .hints, nil: break
     }
     if isShared, section.key == node.key, let state = section.state {
@@ -95,6 +96,9 @@ extension Replication {
   ) {
     let isDirect = peer == section.key || head.isForwardedFromAfar && node.isFar(section.key)
     writes.cleanRun.record(section, isDirect: isDirect, isNew: outcome.hasProgress)
+    if let state = section.state, section.claim == nil {
+      hints.requests.recordPush(of: section.key, state, isNew: outcome.hasProgress, now: node.clock)
+    }
     if outcome.hasProgress, section.claim == nil {
       // A piece has made progress only if it has completed its section.
       var size = section.state?.entries.count ?? 0

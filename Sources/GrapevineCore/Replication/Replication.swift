@@ -63,6 +63,9 @@ extension Replication {
     writes.offers.expire(before: node.clock - TimeAmount(node.configuration.streamTimeout))
     previews.expire(&node)
     hints.beginRound()
+    if network.massFailureStart == nil {
+      hints.requests.runRound(flow.state(at: node.clock), &node)
+    }
     flow.detachment.recordBacklog(at: writes.upload.limitedAt)
     flow.runRound(network, &node)
     if flow.pulls.gaps.count > 0 { reviewGaps(&node) }

@@ -220,7 +220,8 @@ extension ExchangeCheck {
       case (.sharedPush, _): load.newPushCount * sharedPush
       case (.piece, .datagram(.digest, _, _)): PullRequest.windowLimit
       case (.pull, .datagram), (.pull, .deadline): LinkMonitor.neighborLimit
-      case (.hint, .deadline): circleCount * observerCount + min(1, otherZoneCount)
+      case (.hint, .deadline):
+        circleCount * observerCount + min(2, otherZoneCount) + Hints.askerLimit
       case (.piece, _), (.pull, _), (.hint, _): 0
       }
     }

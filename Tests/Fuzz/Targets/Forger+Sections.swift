@@ -47,7 +47,7 @@ extension Forger {
         content.appendFixed(key?.rawValue ?? choices.number(), size: 8)
         content.appendVarint(choices.number())
       }
-      signal = .hints(content.indices)
+      signal = content.isEmpty ? .wantsHints : .hints(content.indices)
     default:
       // The whole section, or one of its halves.
       let head = Section.begin(key ?? .lowest, in: &content)

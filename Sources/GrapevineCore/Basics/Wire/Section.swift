@@ -66,6 +66,7 @@ package struct Section: Sendable {
     package static let hints: UInt8 = 12
     package static let checked: UInt8 = 13
     package static let longPiece: UInt8 = 14
+    package static let wantsHints: UInt8 = 15
   }
 
   package static let completeFlag: UInt8 = 1
@@ -133,7 +134,7 @@ package struct Section: Sendable {
         guard case nil = exit else { throw .malformed }
         exit = try ExitMark.read(bytes, &field)
       case Tag.checked: exit?.isChecked = true
-      case Tag.turn...Tag.hints, Tag.longPiece:
+      case Tag.turn...Tag.hints, Tag.longPiece, Tag.wantsHints:
         guard case nil = signal else { throw .malformed }
         signal = try Signal.read(tag, bytes, &field)
       default:

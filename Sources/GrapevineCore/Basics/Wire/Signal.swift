@@ -16,6 +16,8 @@ package enum Signal: Sendable, Hashable {
   case preview(base: Version, entries: Range<Int>)
   /// The versions that the sender holds of further members; see ``Hint``.
   case hints(Range<Int>)
+  /// The sender asks for the receiver's next hints; see ``HintRequests``.
+  case wantsHints
 
   /// The size of a section that holds only a turn.
   static let turnSectionSize: Int = Section.overhead + 4
@@ -50,6 +52,7 @@ package enum Signal: Sendable, Hashable {
     case .hints(let content):
       field = Section.begin(tag: Section.Tag.hints, in: &bytes)
       bytes += source[content]
+    case .wantsHints: field = Section.begin(tag: Section.Tag.wantsHints, in: &bytes)
     }
     Section.end(field, in: &bytes)
   }
@@ -95,6 +98,7 @@ package enum Signal: Sendable, Hashable {
       while !reader.isAtEnd { _ = try Hint.read(bytes, &reader) }
       return .hints(content)
     }
+    guard tag != Section.Tag.wantsHints else { return .wantsHints }
     let number = UInt32(truncatingIfNeeded: try reader.fixed(bytes, size: 4))
     let signal: Signal =
       switch tag {

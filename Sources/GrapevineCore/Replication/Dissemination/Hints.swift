@@ -3,7 +3,7 @@
 /// Each member is the first observer of one other member. So every member hears of every change,
 /// whichever way its pushes took, and even if the writer never writes again. A member with a zone
 /// hears of it from its predecessor in that zone instead.
-struct Hints: Sendable {
+package struct Hints: Sendable {
   /// How a change has arrived.
   enum Arrival {
     /// In a long ``CleanRun``.
@@ -12,9 +12,14 @@ struct Hints: Sendable {
     case repair
   }
 
+  var requests: HintRequests = HintRequests()
+  /// The members that have asked for hints, and how many each still gets.
+  private var askers: [(key: MemberKey, hintCount: Int)] = []
   private var keys: [MemberKey] = []
   /// Whether pushes have missed this node, and so may have missed many members.
   private var hasRepair: Bool = false
+  /// Whether a change has arrived outside a long ``CleanRun``.
+  private var hasLosses: Bool = false
   /// The number of hints in this interval that went to all observers.
   private var wideCount: Int = 0
   private(set) var dueAt: Instant = .never
@@ -24,8 +29,17 @@ struct Hints: Sendable {
   private static var cleanDelay: TimeAmount { .milliseconds(150) }
   /// The maximum number of hints in an interval that go to all observers.
   private static var wideLimit: Int { 4 }
+  /// The maximum number of askers; a further one replaces the oldest.
+  package static var askerLimit: Int { 6 }
+  /// The number of hints that a request brings.
+  package static var countPerRequest: Int { 48 }
 
   mutating func beginRound() { wideCount = 0 }
+
+  mutating func handleRequest(by peer: MemberKey) {
+    askers = askers.filter { $0.key != peer }.suffix(Self.askerLimit - 1)
+    askers.append((peer, Self.countPerRequest))
+  }
 
   /// Names a member in the next hint.
   mutating func add(
@@ -38,6 +52,7 @@ struct Hints: Sendable {
     let limit = (Collector.capacity(node) - Section.pointerSize) / Hint.sizeLimit
     if keys.count < limit, !keys.contains(key) { keys.append(key) }
     let time = arrival == .cleanPush ? Self.cleanDelay : Self.delay
+    hasLosses = hasLosses || arrival != .cleanPush
     let delay = link != .free ? node.interval : keys.count < limit ? time : .nanoseconds(1)
     hasRepair = hasRepair || arrival == .repair
     dueAt = min(dueAt, node.clock.advanced(by: delay))
@@ -52,8 +67,12 @@ struct Hints: Sendable {
     (hasRepair, dueAt, wideCount) = (false, .never, wideCount + (isWide ? 1 : 0))
     let section = Hint.section(naming: hints)
     guard !section.isEmpty else { return }
+    var waiting = askers.map(\.key)
+    if !askers.isEmpty { askers = askers.compactMap { $1 > 1 ? ($0, $1 - 1) : nil } }
+    defer { hasLosses = false }
     func send(to slot: Int) {
       let key = node.members.key(inSlot: slot)
+      waiting.removeAll { $0 == key }
       Trees.send(
         section,
         to: Trees.Branch(slot: slot, arc: Arc(lower: key, upper: key)),
@@ -66,16 +85,21 @@ struct Hints: Sendable {
       if !node.usesZones || node.members.state(slot).zone == nil { send(to: slot) }
       guard isWide else { break }
     }
-    guard node.usesZones else { return }
-    for slot in Self.zonedReceivers(count: isWide ? observers.count : 1, trees, &node) {
-      send(to: slot)
+    if node.usesZones {
+      for slot in zonedReceivers(count: isWide ? observers.count : 1, trees, &node) {
+        send(to: slot)
+      }
+    }
+    for key in waiting where !trees.detached.contains(key) {
+      if let slot = node.members.slot(of: key) { send(to: slot) }
     }
   }
 
   /// Returns up to `count` members of this node's zone: the next one, and random ones.
   ///
   /// A whole zone can miss a change, so the first member of each zone also tells the next zone.
-  private static func zonedReceivers(count: Int, _ trees: Trees, _ node: inout LocalNode) -> [Int] {
+  /// That link may be broken, so outside a clean run it tells the previous zone too.
+  private func zonedReceivers(count: Int, _ trees: Trees, _ node: inout LocalNode) -> [Int] {
     func first(in zone: Circle) -> Int? {
       LiveSlots(on: Arc(excluding: node.key), of: zone, in: node.members)
         .first { trees.canCarry($0, in: node.members) }
@@ -86,9 +110,14 @@ struct Hints: Sendable {
       if trees.canCarry(slot, in: node.members) { slots.append(slot) }
     }
     guard node.home.members?.first == node.key, case let zones = node.namedZones,
-      let own = zones.firstIndex(where: { $0.zone == node.configuration.zone }),
-      let far = first(in: zones[(own + 1) % zones.count]), !slots.contains(far)
+      let own = zones.firstIndex(where: { $0.zone == node.configuration.zone })
     else { return slots }
-    return slots + [far]
+    for step in hasLosses ? [1, zones.count - 1] : [1] {
+      guard let far = first(in: zones[(own + step) % zones.count]), !slots.contains(far) else {
+        continue
+      }
+      slots.append(far)
+    }
+    return slots
   }
 }

@@ -59,6 +59,11 @@ package struct LinkEvidence: Sendable {
     paths[index].hasQueue = delay >= min(RoundTrip.noise + base, max(Self.longDelay, base.half))
     roundTrip = paths.compactMap(\.roundTrip.peak).sorted().suffix(2).first
     let count = paths.count(where: \.hasQueue)
+    if !isLoaded(at: now), 2 * count <= paths.count {
+      // Without a queue on this link, a late answer only shows a slow neighbor.
+      let base = paths.compactMap(\.roundTrip.base).sorted().suffix(2).first ?? .zero
+      roundTrip = roundTrip.map { min($0, 2 * base + RoundTrip.noise) }
+    }
     let isMajority = 2 * count > paths.count
     if !isMajority || !isLoaded(at: now) { standingQueue = nil }
     guard paths[index].hasQueue, isMajority || isLoaded(at: now) && count > 1 else { return false }
