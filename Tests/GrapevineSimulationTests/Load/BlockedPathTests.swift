@@ -5,7 +5,8 @@ import Testing
 
 /// Tests paths that let only packets or only streams through, or neither for large changes.
 @Suite(.computing) struct BlockedPathTests {
-  private func formed(_ change: (inout GossipConfiguration) -> Void = { _ in }) throws -> Simulation {
+  private func formed(_ change: (inout GossipConfiguration) -> Void = { _ in }) throws -> Simulation
+  {
     var configuration = GossipConfiguration()
     change(&configuration)
     let simulation = Simulation.cluster(3, seed: 1, configuration: configuration)

@@ -21,7 +21,10 @@ import Testing
     #expect(try stalled(for: seconds).downCount == 2)
   }
 
-  @Test(arguments: [(4, CrashKind.process, 0, 20), (4, .host, 0, 16_000), (4, .host, 300, 4_000), (3, .host, 0, 4_000)])
+  @Test(arguments: [
+    (4, CrashKind.process, 0, 20), (4, .host, 0, 16_000), (4, .host, 300, 4_000),
+    (3, .host, 0, 4_000),
+  ])
   func `only its own silence takes longer to detect, and only for a while`(
     victim: Int,
     kind: CrashKind,

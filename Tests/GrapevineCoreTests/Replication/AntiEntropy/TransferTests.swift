@@ -10,7 +10,12 @@ struct TransferTests {
   }
 
   /// Pulls the node's own entries with room for two packets, and returns the pieces of the answer.
-  private static func pull(from offset: Int?, by member: Int = 0, asParcel: Bool = false, _ stage: inout Stage) throws
+  private static func pull(
+    from offset: Int?,
+    by member: Int = 0,
+    asParcel: Bool = false,
+    _ stage: inout Stage
+  ) throws
     -> [Piece]
   {
     var bytes: [UInt8] = []

@@ -51,7 +51,10 @@ struct HintTests {
     let counts = (0...Version(Hints.countPerRequest)).map { base in
       stage.forget()
       let entry = Samples.entry("key", "value", at: base + 1)
-      Self.push(HandMadeSection(base: base, end: base + 1, entries: [entry]).bytes(stage.key(1)), to: &stage)
+      Self.push(
+        HandMadeSection(base: base, end: base + 1, entries: [entry]).bytes(stage.key(1)),
+        to: &stage
+      )
       stage.run(for: .milliseconds(30))
       return stage.packets(.push).count
     }
