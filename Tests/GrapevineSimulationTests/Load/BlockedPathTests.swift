@@ -50,6 +50,18 @@ import Testing
     #expect(simulation.engine(at: 2).metrics.snapshotsIn == 1)
   }
 
+  @Test(arguments: [10, 90])
+  func `a partition heals on a path that drops large packets`(seconds: Int) throws {
+    let simulation = try formed()
+    BlockedPath.largePackets.apply(to: 2, in: simulation)
+    simulation.isolate([2])
+    try simulation.run(for: .seconds(seconds))
+    let value = String(repeating: "x", count: 100)
+    for node in 0..<3 { try simulation.update(node, (0..<35).map { .set("\($0)", to: value) }) }
+    simulation.healAll()
+    try simulation.requireConvergence(within: .seconds(20))
+  }
+
   @Test(.slow) func `parcels survive losses, and a writer that keeps overwriting`() throws {
     let simulation = try formed()
     simulation.conditions.loss = .percent(10)

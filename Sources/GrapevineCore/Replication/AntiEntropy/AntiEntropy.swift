@@ -189,7 +189,8 @@ extension AntiEntropy {
       Self.sendTombstonesAndPings(result.tombstones, to: source, peer: peer, &node)
     }
     guard !node.isSuperseded else { return }
-    exchanges.update(peer) { $0.unansweredCount = 0 }
+    // The short last packet of an answer may be the only one that arrives.
+    exchanges.update(peer) { if result.hasProgress || !$0.wantsMembers { $0.unansweredCount = 0 } }
     if result.flags.contains([.final, .more]), mayAsk, result.hasProgress,
       result.tombstones.isEmpty || node.configuration.burst > 1
     {
@@ -202,7 +203,8 @@ extension Exchange {
   /// Updates the exchange's counters after a digest.
   fileprivate mutating func recordDigest(_ diff: DigestDiff, isPaced: Bool, _ node: inout LocalNode)
   {
-    if isPaced || diff.wanted.isEmpty { unansweredCount = 0 }
+    wantsMembers = !isPaced && !diff.wanted.isEmpty
+    if wantsMembers { awaitAnswer(at: node.clock) } else { unansweredCount = 0 }
     if diff.missing.contains(where: { $0.key == node.key && $0.needsIdentity }) {
       introductionCount += 1
     } else if diff.confirmedVersion != nil {

@@ -8,6 +8,8 @@ package struct Exchange: Sendable {
   /// The number of consecutive digests showing that the peer doesn't know this node.
   var introductionCount = 0
 
+  /// Whether the last digest has asked for members or statuses.
+  var wantsMembers: Bool = false
   /// When the first of the unanswered digests left.
   private var unansweredAt: Instant = .zero
 
@@ -58,7 +60,7 @@ package struct Exchange: Sendable {
 
   /// Resets the exchange, because both nodes have the same state.
   package mutating func reset() {
-    lack = nil
+    (lack, wantsMembers) = (nil, false)
     unansweredCount = 0
     introductionCount = 0
     streamBackoff = .zero

@@ -55,7 +55,7 @@ struct ExhaustionTests {
     try await nodes[0].ask("set key near", answer: "version")
     try await starved.ask("set key far", answer: "version")
     try await agree(nodes)
-    // Transfers that need a stream wait, both inbound and outbound.
+    // Large values come in parcels, both inbound and outbound.
     try await nodes[0].ask("fill large 1 200000", answer: "version")
     try await starved.ask("fill large 1 200000", answer: "version")
     try await starved.ask("join \(NetworkLab.address(of: 2)):7000", answer: "failed")
@@ -68,10 +68,9 @@ struct ExhaustionTests {
     // The node retries at most ten times a second.
     let limit = Int(MonotonicClock.now().since(start) / .milliseconds(100)) + 1
     #expect((1...limit).contains(refusals))
-    #expect(try await starved.ask("size a large-0", answer: "size").text == "size none")
-    #expect(try await nodes[0].ask("size c large-0", answer: "size").text == "size none")
-    try await starved.ask("descriptors 100", answer: "descriptors")
     try await agree(nodes)
+    try await starved.ask("descriptors 100", answer: "descriptors")
+    try await starved.ask("join \(NetworkLab.address(of: 2)):7000", answer: "joined")
     for node in nodes {
       #expect(node.first("event down", after: start) == nil, "\(transcripts(nodes))")
     }

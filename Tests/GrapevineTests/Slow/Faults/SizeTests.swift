@@ -90,7 +90,7 @@ struct SizeTests {
 
   @Test func `The largest values arrive in both directions at a host without TCP`() async throws {
     let lab = try NetworkLab(hosts: 4)
-    let nodes = try await lab.startAll(interval: interval)
+    let nodes = try await lab.startAll(interval: .milliseconds(500))
     try lab.run("ip rule add ipproto tcp blackhole", on: 4)
     try await exchange("large 1 1048576", nodes)
     try await exchange("small 1 8", nodes)
