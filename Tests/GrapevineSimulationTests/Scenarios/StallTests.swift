@@ -22,7 +22,7 @@ import Testing
   }
 
   @Test(arguments: [
-    (4, CrashKind.process, 0, 20), (4, .host, 0, 16_000), (4, .host, 300, 4_000),
+    (4, CrashKind.process, 0, 20), (4, .host, 0, 13_000), (4, .host, 300, 4_000),
     (3, .host, 0, 4_000),
   ])
   func `only its own silence takes longer to detect, and only for a while`(
@@ -31,7 +31,7 @@ import Testing
     calmSeconds: Int,
     milliseconds: Int
   ) throws {
-    let simulation = try stalled(for: 4).simulation
+    let simulation = try stalled(for: 8).simulation
     let key = simulation.engine(at: victim).ownKey
     try simulation.run(for: .seconds(calmSeconds))
     simulation.crash(victim, kind)

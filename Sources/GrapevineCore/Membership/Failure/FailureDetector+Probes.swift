@@ -32,8 +32,12 @@ extension FailureDetector {
       node.clock < observations[index].flapPenaltyEndsAt ? observations[index].flapPenalty : 1
     let phi = node.configuration.suspicionThreshold * health.multiplier * penalty
     let deadlines = observations[index].schedule.deadlines(heardAt: node.clock, phi: phi)
-    observations[index].dueAt = deadlines.ping
-    observations[index].probeAt = deadlines.probe
+    // Stalls raise the threshold, which must not come on top of the long grace period.
+    let latest: Instant =
+      comebacks.keepsStalling(observations[index].key, now: node.clock)
+      ? node.clock.advanced(by: (node.configuration.observerCount + 2) * node.interval) : .never
+    observations[index].dueAt = min(deadlines.ping, latest)
+    observations[index].probeAt = min(deadlines.probe, latest)
   }
 
   /// Handles a pause or overload of this process, so that other members don't appear to have been
