@@ -79,6 +79,7 @@ extension Replication {
 
   /// Reports the replicas that stay behind, and opens a stream for one that packets don't help.
   private mutating func reviewGaps(_ node: inout LocalNode) {
+    if antiEntropy.isDownloadingSlowly(node) { flow.pulls.gaps.recordProgress(at: node.clock) }
     // A full link loses packets too, and a stream would add to its load.
     let isLoaded = flow.state(at: node.clock) != .free || !flow.detached.isEmpty
     let patience: TimeAmount =

@@ -90,6 +90,15 @@ import Testing
     #expect(stalls(at: 2, simulation).isEmpty)
   }
 
+  @Test(.slow) func `a slow download is no reason for a warning`() throws {
+    let simulation = try formed()
+    simulation.conditions.lineQueueLimit = 10_000
+    simulation.setBandwidth(2, bytesPerSecond: 60_000)
+    for node in 0..<2 { try simulation.update(node, large(700_000)) }
+    try simulation.requireConvergence(within: .seconds(60))
+    #expect(!details(at: 2, simulation).contains { if case .behind = $0 { true } else { false } })
+  }
+
   @Test func `parcels don't repeat what a limit refuses`() throws {
     let simulation = try formed { $0.remoteStateLimit = 50_000 }
     BlockedPath.allTCP.apply(to: 0, in: simulation)

@@ -19,6 +19,11 @@ extension AntiEntropy {
     node.clock < busyUntil(node)
   }
 
+  /// Returns whether a download has kept receiving for long, as it does on a slow link.
+  func isDownloadingSlowly(_ node: borrowing LocalNode) -> Bool {
+    node.clock.advanced(by: Download.stallTimeout) < busyUntil(node)
+  }
+
   /// Returns whether a stream may still bring state; on a slow link, even a stalled one may.
   func awaitsStream(on link: LinkState, _ node: borrowing LocalNode) -> Bool {
     node.streams.contains { [now = node.clock] in

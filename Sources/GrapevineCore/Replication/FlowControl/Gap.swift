@@ -102,6 +102,8 @@ struct Gap: Sendable {
     if new.version > (next ?? sign).version { next = new }
   }
 
+  mutating func recordProgress(at now: Instant) { (progress.at, failures) = (now, (0, 0)) }
+
   /// Records the replica's version, and returns whether that ends the gap.
   mutating func closes(at version: Version, now: Instant) -> Bool {
     guard version > progress.version else { return version >= sign.version }
@@ -128,7 +130,7 @@ struct Gap: Sendable {
     switch outcome {
     case .progress where !isRefused:
       // An answer for several members may have brought nothing of this one.
-      if prefix?.isCurrent(node) == true { (progress.at, failures) = (node.clock, (0, 0)) }
+      if prefix?.isCurrent(node) == true { recordProgress(at: node.clock) }
       return
     case .needsStream(let isQueued) where isQueued || way != .parcels && !isRefused:
       return sign.source = peer

@@ -129,6 +129,11 @@ package struct Gaps: Sendable {
 extension Gaps {
   func stalls(_ node: LocalNode) -> [ReplicaStall] { gaps.compactMap { ReplicaStall($0, node) } }
 
+  /// Counts a download as progress for all gaps, which only wait for their turn.
+  mutating func recordProgress(at now: Instant) {
+    for index in gaps.indices { gaps[index].recordProgress(at: now) }
+  }
+
   /// Reports new stalls, and returns a peer that holds what packets have failed to bring.
   mutating func review(patience: TimeAmount, _ node: inout LocalNode)
     -> MemberKey?
