@@ -22,6 +22,7 @@ extension Engine {
         continue
       }
       let isNewMember = section.key == peer && !node.members.contains(peer)
+      let version = node.members.slot(of: section.key).map { node.members.state($0).version } ?? 0
       let refusedCount = node.metrics.stateRefused
       let outcome = applyFromPacket(section, bytes, via: .exchange, from: peer)
       if node.metrics.stateRefused > refusedCount {
@@ -29,7 +30,7 @@ extension Engine {
       }
       if isNewMember, wasStable, node.members.contains(peer) { pushNewMember(peer) }
       hasNewStatus = hasNewStatus || outcome.hasProgress && section.claim != nil
-      replication.record(section, outcome, in: &delta, from: peer, &node)
+      replication.record(section, outcome, after: version, in: &delta, from: peer, &node)
     }
     replication.finish(delta, from: peer, at: source, &node)
     guard !node.isSuperseded else { return }

@@ -80,10 +80,11 @@ extension Replication {
 // MARK: Deltas
 
 extension Replication {
-  /// Records what one of a delta's sections did to its replica.
+  /// Records what one of a delta's sections did to its replica, which was at `version`.
   mutating func record(
     _ section: Section,
     _ outcome: ApplyResult,
+    after version: Version,
     in delta: inout AntiEntropy.DeltaResult,
     from peer: MemberKey,
     _ node: inout LocalNode
@@ -94,7 +95,7 @@ extension Replication {
       writes.cleanRun.record(section, isDirect: false, isNew: true)
       let isLate = node.isFar(peer) || !flow.pulls.isWaiting(for: peer)
       let due = node.clock.advanced(by: flow.link.evidence.roundTrip ?? .zero)
-      hints.requests.recordRepair(section, by: peer, isLate: isLate, pushDueAt: due)
+      hints.requests.recordRepair(section, after: version, by: peer, isLate: isLate, pushDueAt: due)
       hints.add(section.key, .repair, flow.state(at: node.clock), &node)
     }
     // On loaded links, the rest of a member's backlog is probably on its way in pushes.

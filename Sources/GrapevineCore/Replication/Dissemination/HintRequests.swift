@@ -34,7 +34,8 @@ struct HintRequests: Sendable {
   mutating func recordPush(of key: MemberKey, _ state: Section.State, isNew: Bool, now: Instant) {
     if isNew {
       (counts.pushed, hasChanges) = (counts.pushed + 16, true)
-    } else if !repairs.isEmpty {
+    }
+    if !repairs.isEmpty {
       // Those repairs have only overtaken this push.
       repairs.removeAll { $0.key == key && state.base..<state.end ~= $0.base && now < $0.countsAt }
     }
@@ -45,12 +46,13 @@ struct HintRequests: Sendable {
   /// A push that it has overtaken arrives soon after `pushDueAt`.
   mutating func recordRepair(
     _ section: Section,
+    after base: Version,
     by peer: MemberKey,
     isLate: Bool,
     pushDueAt: Instant
   ) {
     // Large changes are pulled even on good days.
-    guard let base = section.state?.base, section.signal == nil, repairs.count < Self.repairLimit
+    guard section.signal == nil, repairs.count < Self.repairLimit
     else { return }
     let (weight, time) = (isLate ? Self.lateWeight : 1, pushDueAt.advanced(by: Self.overtakingTime))
     repairs.append(Repair(key: section.key, base: base, peer: peer, weight: weight, countsAt: time))
