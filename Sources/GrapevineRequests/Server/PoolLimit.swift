@@ -18,7 +18,8 @@ struct PoolLimit: Sendable {
   /// The timeout of the calls that have shown the queue.
   private let timeout: TimeAmount
   private var round: Round = Round()
-  private var previousSlowest: TimeAmount = .zero
+  /// The slowest handlers of the last two rounds; one round has too few to show a trend.
+  private var previousSlowest: (TimeAmount, TimeAmount) = (.zero, .zero)
   private let expiresAt: Instant
   private var isNeededUntil: Instant
 
@@ -62,11 +63,12 @@ struct PoolLimit: Sendable {
   private mutating func endRoundIfDone(now: Instant) {
     guard round.open.isEmpty, now >= round.closesAt else { return }
     let (slowest, counts) = (round.slowest, exchange(&round, with: Round()).counts)
-    let isSlower = slowest > previousSlowest + previousSlowest.tenth
-    previousSlowest = slowest
+    let least = min(previousSlowest.0, previousSlowest.1)
+    let isSlower = slowest > least + least.tenth
+    previousSlowest = (previousSlowest.1, slowest)
     if 8 * counts.timedOut > counts.started {
       count = max(Self.minimum, count / 2)
-    } else if isSlower, slowest > timeout.tenth * 6 {
+    } else if isSlower, slowest > timeout.half {
       count = max(Self.minimum, count * 4 / 5)
     } else {
       // Even if all of their time was a queue, so many handlers would take half of the timeout.
