@@ -97,7 +97,7 @@ package struct Gaps: Sendable {
     }
     if due.contains(where: \.isAnywhere) { pausedUntil = node.clock.advanced(by: Collector.delay) }
     // A parcel takes many pulls, which must not hold up the other gaps.
-    let ready = due.filter { isFree($0.sign.source) }
+    let ready = due.lazy.filter { isFree($0.sign.source) }
     guard let first = ready.first(where: { !$0.wantsParcel }) ?? ready.first else {
       let keys = due.filter(\.isAnywhere).prefix(limit).map(\.key)
       guard !keys.isEmpty, let slot = node.randomNearMember() else { return nil }
@@ -105,7 +105,7 @@ package struct Gaps: Sendable {
       return isFree(peer) ? Pulls.Plan(peer: peer, members: keys, isPaced: true) : nil
     }
     let source = first.sign.source
-    let chosen = due.filter {
+    let chosen = due.lazy.filter {
       !$0.wantsParcel && ($0.sign.source == source || $0.isAnywhere && first.isAnywhere)
     }.prefix(limit)
     func offset(of gap: Gap) -> Int { gap.prefix.map { $0.isCurrent(node) ? $0.offset : 0 } ?? 0 }
@@ -120,7 +120,7 @@ package struct Gaps: Sendable {
       return plan
     }
     let isPaced = chosen.allSatisfy { $0.streamAllowedAt > node.clock }
-    return Pulls.Plan(peer: source, members: chosen.map(\.key), isPaced: isPaced)
+    return Pulls.Plan(peer: source, members: Array(chosen.map(\.key)), isPaced: isPaced)
   }
 }
 
