@@ -205,6 +205,14 @@ private struct Ring {
     #expect((0..<5).filter { ring.status(at: $0).state == .missing } == [0, 1])
   }
 
+  @Test func `a leaving voter doesn't crowd the zone of its replacement`() throws {
+    let ring = try Ring([3, 3, 3, 3]) { $1.zone = "zone-\($0 % 3)" }
+    #expect(ring.status(at: 1).crowdedZone != nil)
+    _ = try ring.simulation.mutate(0) { try $0.beginLeaving(now: $1) }
+    try ring.run(3)
+    #expect((0..<4).allSatisfy { ring.status(at: $0).crowdedZone == nil })
+  }
+
   @Test func `members with other settings are reported`() throws {
     let ring = try Ring([4, 5, 4, nil]) { if $0 == 2 { $1.interval = .milliseconds(600) } }
     let ids = (0..<4).map { MemberID(name: "node-\($0)", generation: 1_000) }

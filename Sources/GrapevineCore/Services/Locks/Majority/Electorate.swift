@@ -74,7 +74,11 @@ struct Electorate: Sendable {
     }
     mistakes += node.members.identities(of: others).prefix(1).map { .noMajority(at: $0) }
     let voters = Array(peers.prefix(LeaseReply.askerLimit))
-    reviewZones(of: voters + [node.key], node)
+    // A leaving member abstains, and its replacement may already run in the same zone.
+    let staying = (voters + [node.key]).filter {
+      node.members.slot(of: $0).map(node.isLeaving) == false
+    }
+    reviewZones(of: staying, node)
     return voters
   }
 
