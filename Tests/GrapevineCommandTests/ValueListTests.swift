@@ -8,13 +8,13 @@ struct ValueListTests {
   ///
   /// A member has a `v`alue or has `d`eleted it, is
   /// `s`ilent or `k`illed, has `l`eft or `e`xpired, or is a `n`ew instance without its value.
-  /// One on the proxy's `h`ost has no value.
+  /// One on the proxy's `h`ost has no value, unless it is the `p`rimary.
   private static func samples(_ letters: String) -> [ValueList.Sample] {
     ("h" + letters).enumerated().filter { $1 != "e" }.map { index, letter in
       ValueList.Sample(
         id: MemberID(name: "\(index)", generation: letter == "n" ? 2 : 1),
         state: ["s": .silent, "l": .left, "k": .exited][letter] ?? .available,
-        isRemote: letter != "h",
+        isRemote: !"hp".contains(letter),
         line: "dnh".contains(letter) ? nil : "\(index)"
       )
     }
@@ -30,6 +30,8 @@ struct ValueListTests {
     "vvhhh:12 sshhh:12 eehhh:12 eehhh:12",
     "vvvvvvv:1234567 vvvssss:1234567 vvseeee:124567 vleeeee:14567",
     "vvsss:12345 vdeee:1345", "vvs:12", "vddd:1 ssss:1 eeee:1 eeee:1 eeee:1",
+    "vh:1 sh:1 sp:12 sp:12 ep:2", "vh:1 vp:12 sp:2", "vp:12 sp:12 ep:12 ep:12",
+    "vvp:123 ssp:123 ssh:12 ssp:123 eep:123 eep:123",
   ])
   func `a list keeps the values that are expected back`(story: String) {
     let steps = story.split(separator: " ").map {

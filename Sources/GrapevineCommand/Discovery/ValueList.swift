@@ -28,6 +28,9 @@ struct ValueList {
     let line: String
     /// When the item goes; nil while its member has the value.
     var keptUntil: Instant?
+    /// When the list got this value.
+    var addedAt: Instant = .never
+    var missingSince: Instant = .never
   }
 
   /// How long the list waits for members that are expected back.
@@ -74,7 +77,9 @@ struct ValueList {
       (silent[sample.key], lost[sample.key]) = (nil, nil)
       guard sample.state == .available else { continue }
       available[sample.key] = sample
-      if let line = sample.line { items[sample.key] = Item(id: sample.id, line: line) }
+      guard let line = sample.line else { continue }
+      let addedAt = items[sample.key].flatMap { $0.line == line ? $0.addedAt : nil }
+      items[sample.key] = Item(id: sample.id, line: line, addedAt: addedAt ?? .never)
     }
   }
 
@@ -88,18 +93,31 @@ struct ValueList {
     items = items.filter { key, item in
       item.keptUntil != nil || available[key]?.id != item.id || available[key]?.line != nil
     }
+    for (key, item) in items {
+      items[key]?.addedAt = min(item.addedAt, now)
+      if available[key]?.line == nil { items[key]?.missingSince = min(item.missingSince, now) }
+    }
     let missing = items.filter { available[$0.key]?.line == nil }
+    let isReplaced = areReplaced(Array(missing.values))
     let isMost = missing.count { lost[$0.key] == nil } > items.count - missing.count
     let isInDoubt = exchange(&hasNewExit, with: false) && !reachesMost
     for (key, item) in missing {
       let end: Instant =
         switch item.keptUntil {
-        case _ where silent[key] != nil || lost[key] != nil: .never
+        case _ where !isReplaced && (silent[key] != nil || lost[key] != nil): .never
         case let end?: min(end, now + Self.grace)
         case nil: isMost || isInDoubt || available[key] != nil ? now + Self.grace : now
         }
-      items[key] = end > now ? Item(id: item.id, line: item.line, keptUntil: end) : nil
+      if end > now { items[key]?.keptUntil = end } else { items[key] = nil }
     }
+  }
+
+  /// Returns whether live members have set a new value for each missing one, as a standby does.
+  ///
+  /// A standby may notice the failure before this node does.
+  private func areReplaced(_ missing: [Item]) -> Bool {
+    let start = missing.map { max($0.addedAt, $0.missingSince - TimeAmount(Self.grace)) }.max()
+    return items.values.count { $0.addedAt > start ?? .never } >= missing.count
   }
 
   /// Returns whether absent members outnumber this node's peers, in all or on other hosts.
