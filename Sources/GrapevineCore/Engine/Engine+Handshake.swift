@@ -111,6 +111,11 @@ extension Engine {
     isNameCheck: Bool
   ) {
     let own = node.id
+    if node.phase == .active, node.isLeaving(node.slot) {
+      // The competitor is this node's successor, and only has to wait.
+      return isNameCheck
+        ? refuse(id, [RefusalCode.closing.rawValue]) : refuseName(id, node.slot, hasAnswered: true)
+    }
     if isNameCheck, node.phase == .active, shouldYield(to: competitor, at: claim.endpoint) {
       refuse(id, [RefusalCode.closing.rawValue])
       yieldName(to: competitor, at: claim.endpoint)
@@ -138,8 +143,7 @@ extension Engine {
         )
       }
     } else {
-      let claim = node.members[node.slot].claim(now: node.clock)
-      refuse(id, nameHeldRefusal(by: own, claim, hasAnswered: node.phase == .active))
+      refuseName(id, node.slot, hasAnswered: node.phase == .active)
     }
   }
 
@@ -168,15 +172,20 @@ extension Engine {
   }
 
   /// Encodes a `nameHeld` refusal, with the name's holder and whether that holder answered.
-  func nameHeldRefusal(by holder: MemberID, _ claim: Section.StatusClaim, hasAnswered: Bool)
-    -> [UInt8]
-  {
+  ///
+  /// A holder that did not answer is reported as down, so that the new member retries with a higher
+  /// generation.
+  private func nameHeldRefusal(by slot: Int, hasAnswered: Bool) -> [UInt8] {
+    let holder = node.members.id(inSlot: slot)
+    var claim = node.members[slot].claim(now: node.clock)
+    if !hasAnswered { claim.status.state = max(claim.status.state, .down) }
+    let state: NameHolder = !hasAnswered ? .silent : node.isLeaving(slot) ? .leaving : .answering
     var payload = [RefusalCode.nameHeld.rawValue]
     let head = Section.begin(MemberKey(holder), in: &payload)
     Section.write(identity: holder, to: &payload)
     Section.write(claim, to: &payload)
     Section.end(head, in: &payload)
-    payload.append(hasAnswered ? 1 : 0)
+    payload.append(state.rawValue)
     return payload
   }
 
@@ -260,14 +269,28 @@ extension Engine {
       }
       let name = String(decoding: copy(bytes, identity.name), as: UTF8.self)
       guard name.hasSameBytes(as: node.id.name) else { throw .malformed }
-      let hasAnswered = reader.isAtEnd ? false : try reader.byte(bytes) == 1
+      let state = reader.isAtEnd ? nil : NameHolder(rawValue: try reader.byte(bytes))
+      guard state != .leaving else { return waitForName(session) }
       handleNameHeld(
         MemberID(name: name, generation: identity.generation),
         claim,
         session,
-        hasAnswered: hasAnswered
+        hasAnswered: state == .answering
       )
     }
+  }
+
+  /// Retries a join until a leaving predecessor has given up this node's name.
+  private mutating func waitForName(_ session: StreamSession) {
+    guard let index = joins.index(of: session.owner.joinTicket) else {
+      return fail(session.id, .busy, .finish)
+    }
+    node.streams.close(session.id, .finish)
+    joins.retry(index, at: node.clock.advanced(by: node.randomRetryDelay), wasAnswered: true)
+    guard node.clock.since(node.startedAt) < NameHolder.leaveLimit else { return }
+    joins.extendDeadline(index, node)
+    // The cluster exists, so this node must not take its locks meanwhile.
+    if locks.grace.isNew { locks.beginGrace(&node) }
   }
 
   /// Handles a `nameHeld` refusal, which says that another instance or process has this node's
@@ -353,13 +376,7 @@ extension Engine {
     produceOutput(id)
   }
 
-  /// Refuses a new member, and sends it the identity of the name's holder.
-  ///
-  /// A holder that did not answer is reported as down, so that the new member retries with a higher
-  /// generation.
   private mutating func refuseName(_ id: StreamID, _ slot: Int, hasAnswered: Bool) {
-    var claim = node.members[slot].claim(now: node.clock)
-    if !hasAnswered { claim.status.state = max(claim.status.state, .down) }
-    refuse(id, nameHeldRefusal(by: node.members.id(inSlot: slot), claim, hasAnswered: hasAnswered))
+    refuse(id, nameHeldRefusal(by: slot, hasAnswered: hasAnswered))
   }
 }

@@ -42,6 +42,8 @@ extension Engine {
     hasAnswered: Bool = false,
     after delay: TimeAmount = .zero
   ) {
+    // The check would make this node's waiting successor give up.
+    guard isKnownToPeers || !node.isLeaving(node.slot) else { return }
     let check = NameCheck(
       competitor: competitor,
       competitorEndpoint: endpoint,

@@ -38,6 +38,10 @@ struct Joins: Sendable {
     if wasAnswered { pending[index].preemptionCount = 0 }
   }
 
+  mutating func extendDeadline(_ index: Int, _ node: borrowing LocalNode) {
+    pending[index].deadline = node.clock + node.configuration.streamTimeout
+  }
+
   /// Suspends a join until the conflict over this node's name is resolved.
   mutating func suspend(_ index: Int) {
     pending[index].isSuspended = true

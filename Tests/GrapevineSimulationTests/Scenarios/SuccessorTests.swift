@@ -1,0 +1,46 @@
+import GrapevineCore
+import GrapevineSimulation
+import TestSupport
+import Testing
+
+/// A process starts under the name of one that is still in its drain period.
+@Suite(.computing) struct SuccessorTests {
+  private let simulation: Simulation = Simulation(seed: 1, checking: .limits)
+
+  private func start(generation: UInt64, through seed: Int) throws {
+    for node in 0..<3 { simulation.add(name: "web-\(node)", generation: 5) }
+    for node in 1..<3 { simulation.join(node, to: 0) }
+    try simulation.run(for: .seconds(5))
+    _ = try simulation.mutate(1) { try $0.beginLeaving(now: $1) }
+    try simulation.run(for: .seconds(1))
+    simulation.join(simulation.add(name: "web-1", generation: generation), to: seed)
+  }
+
+  @Test(arguments: [4, 9], [0, 1])
+  func `it waits for the name, and takes no lock meanwhile`(generation: UInt64, seed: Int) throws {
+    try start(generation: generation, through: seed)
+    let lock = LockID(rawValue: 1)
+    simulation.mutate(3) { $0.claimLock(lock, now: $1) }
+    try simulation.run(for: .seconds(25))
+    #expect(simulation.holders(of: lock) == [] && simulation.isMember(1))
+    simulation.leave(1)
+    simulation.addSeeds(3, [0])
+    try simulation.run(for: .seconds(0.1))
+    simulation.crash(1, .process)
+    try simulation.run(for: .seconds(15))
+    #expect(simulation.holders(of: lock) == [3])
+    #expect(simulation.read(0) { engine, _ in engine.liveMemberCount } == 3)
+  }
+
+  @Test func `its join ends if the other process never leaves`() throws {
+    try start(generation: 9, through: 0)
+    var outcomes: [JoinOutcome] = []
+    simulation.eventHandler = {
+      if case .joinFinished(_, let outcome) = $0.event { outcomes.append(outcome) }
+    }
+    try simulation.run(for: .seconds(299))
+    #expect(outcomes == [])
+    try simulation.run(for: .seconds(40))
+    #expect(outcomes == [.failed(.busy)])
+  }
+}
