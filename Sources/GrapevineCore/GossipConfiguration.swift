@@ -205,7 +205,7 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// How long a node takes no locks after losing most members to silence, 0 to 1 day.
   ///
   /// Such a node is probably cut off, and its locks would depose the holders on the other side. It
-  /// keeps the locks that it holds. A leader that hears nobody at the end of the wait steps down.
+  /// keeps the locks that it holds.
   /// Zero turns the wait off. Rings with a majority or with their own store ignore it.
   public var minorityWait: Duration = .seconds(30)
 

@@ -12,7 +12,6 @@ private struct Ring {
   /// Starts one node for each value of `majorityOf`.
   init(
     _ sizes: [Int?],
-    isElection: Bool = false,
     _ configure: (Int, inout GossipConfiguration) -> Void = { _, _ in }
   ) throws {
     (simulation.checksFalsePositives, simulation.checksLocks) = (false, false)
@@ -24,8 +23,7 @@ private struct Ring {
       var header = RingAnnouncement.Header(rules: 0, isReady: true)
       header.usesMajority = size != nil
       let value = RingAnnouncement(header, locks: []).encoded(sizeLimit: 100)
-      var terms = RingTerms(drain: .seconds(10), majorityOf: size)
-      terms.isElection = isElection
+      let terms = RingTerms(drain: .seconds(10), majorityOf: size)
       try simulation.mutate(node) { try $0.joinRing(scope, terms, announcing: value, now: $1) }
     }
     try run(6)
@@ -73,29 +71,9 @@ private struct Ring {
     #expect(ring.holders == [0] && ring.epoch(at: 0) == epoch)
   }
 
-  @Test(.slow, arguments: [3, 5, 9])
-  func `a deaf leader steps down, and stands again when it hears a member`(count: Int) throws {
-    let ring = try Ring(Array(repeating: nil, count: count), isElection: true)
-    try ring.claim(at: 0)
-    ring.simulation.partitionOneWay(from: Array(1..<count), to: [0])
-    try ring.run(45)
-    #expect(ring.holders == [])
-    try ring.claim(at: 0, for: 40)
-    #expect(ring.holders == [])
-    ring.simulation.healAll()
-    try ring.run(20)
-    #expect(ring.holders == [0])
-  }
-
-  @Test(arguments: [(2, [0], 30), (5, [0, 1], 30), (3, [0], 0)])
-  func `a leader stays in a cluster of two, beside another member, or without the wait`(
-    count: Int,
-    side: [Int],
-    wait: Int
-  ) throws {
-    let ring = try Ring(Array(repeating: nil, count: count), isElection: true) {
-      $1.minorityWait = .seconds(wait)
-    }
+  @Test(arguments: [(2, [0]), (3, [0]), (5, [0, 1])])
+  func `a holder that is cut off keeps its lock`(count: Int, side: [Int]) throws {
+    let ring = try Ring(Array(repeating: nil, count: count))
     try ring.claim(at: 0)
     ring.simulation.isolate(side)
     try ring.run(60)

@@ -90,8 +90,7 @@ extension SimulatedWorker {
     )
     handOver.update(snapshot, now: now)
     let first = handOver.firstAnnouncement()
-    var terms = RingTerms(drain: trial.drain, majorityOf: trial.rules.majorityOf)
-    terms.isElection = trial.isElection
+    let terms = RingTerms(drain: trial.drain, majorityOf: trial.rules.majorityOf)
     simulation.mutate(node) { engine, now in
       try? engine.joinRing(HandOverTrial.scope, terms, announcing: first, now: now)
     }

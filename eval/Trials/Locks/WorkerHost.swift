@@ -8,7 +8,6 @@ protocol WorkerHost: AnyObject {
   var ringKeys: [RingKey] { get }
   /// The drain period, or nil for a ring without a placement.
   var drain: Duration? { get }
-  var isElection: Bool { get }
   var givesUpLoads: Bool { get }
 
   func randomStepTime() -> Duration

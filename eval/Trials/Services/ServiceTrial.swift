@@ -167,7 +167,6 @@ extension ServiceTrial {
 
 extension ServiceTrial: WorkerHost {
   var drain: Duration? { Duration(Self.drainPeriod) }
-  var isElection: Bool { false }
   var givesUpLoads: Bool { isProtected }
 
   func randomStepTime() -> Duration { .microseconds(20 + random.below(500)) }

@@ -175,7 +175,11 @@ extension NodeLog {
       )
     case .minority(.regainedContact): append(.info, "enough members answer again", [:])
     case .minority(.timedOut):
-      append(.warning, "most members still don't answer: this node takes locks without them", [:])
+      append(
+        .warning,
+        "most members still don't answer: this node takes locks without them",
+        ["risk": "if they still run, this node is not the only leader or holder"]
+      )
     case .majority(let status) where status.state == .reached:
       append(.info, "reached a majority", ["ring": status.ring])
     case .majority(let status):

@@ -40,7 +40,6 @@ public final class LockRing: Sendable {
     if let size = rules.majorityOf { try Self.check(majorityOf: size, store, settings) }
     var terms = RingTerms(name: prefix, drain: drain, majorityOf: rules.majorityOf)
     terms.usesEngine = store == nil
-    terms.isElection = Node.election(ofRing: prefix) != nil
     self.terms = terms
     lockGrace = settings.lockGrace
     let timing = HandOverTiming(drain: drain, settings)

@@ -11,7 +11,6 @@ package struct RingTerms: Sendable {
   let majorityOf: Int?
   /// Whether the engine grants the locks, and not another store.
   package var usesEngine: Bool = true
-  package var isElection: Bool = false
 
   /// The maximum value of ``majorityOf``.
   package static let sizeLimit: Int = 64
@@ -35,9 +34,6 @@ struct JoinedRing: Sendable {
   let terms: RingTerms
   /// When to check that the announcement no longer lists lost locks.
   var auditAt: Instant = .never
-  /// Whether the node has stepped down as the leader, and has heard no member since.
-  var hasSteppedDown: Bool = false
-
   /// The lease, or nil if locks need no majority.
   var lease: Lease?
   /// The claims that may be waiting for the lease or for one of its rounds.
@@ -71,10 +67,6 @@ extension Locks {
   func index(of ring: RingID?) -> Int? { rings.firstIndex { $0.id == ring } }
 
   func lease(in ring: RingID?) -> Lease? { index(of: ring).flatMap { rings[$0].lease } }
-
-  func hasSteppedDown(in ring: RingID?) -> Bool {
-    rings.contains { $0.id == ring && $0.hasSteppedDown }
-  }
 
   func sortedLocks(in ring: RingID) -> [LockID] {
     claims.compactMap { $0.value.ring == ring ? $0.key : nil }.sorted()

@@ -64,7 +64,6 @@ extension Locks {
 
   /// Returns whether the node reaches enough members for a ring's claims to go on.
   private mutating func hasQuorum(in ring: RingID?, _ node: inout LocalNode) -> Bool {
-    guard !hasSteppedDown(in: ring) else { return false }
     guard let lease = lease(in: ring) else { return passesMinorityWait(&node) }
     return lease.isRunning(at: node.clock) || Mutation.majorityClaimsWithoutLease.isEnabled
   }

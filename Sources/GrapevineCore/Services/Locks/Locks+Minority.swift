@@ -30,27 +30,8 @@ extension Locks {
       node.emit(.detail(.minority(change)))
       node.emit(.peerChanged(node.id))
       if change == .regainedContact { beginGrace(&node) }
-      if change == .timedOut, node.livePeerCount == 0 { stepDown(&node) }
     }
     minority.pingLostRival(&node)
     if minority.permitsClaims, exchange(&minority.hasClaims, with: false) { resumeClaims(&node) }
-  }
-
-  /// Ends this node's terms as a leader: if the other members run, they have replaced it.
-  private mutating func stepDown(_ node: inout LocalNode) {
-    for (index, ring) in rings.enumerated() where ring.terms.isElection && ring.waitsInMinority {
-      for id in sortedLocks(in: ring.id) where epoch(of: id) != nil {
-        rings[index].hasSteppedDown = true
-        revoke(id, .isolated, &node)
-      }
-    }
-  }
-
-  /// Makes a leader that has stepped down a candidate again, once it can know of a successor.
-  mutating func resumeCandidacies(_ node: inout LocalNode) {
-    guard rings.contains(where: \.hasSteppedDown) else { return }
-    for index in rings.indices { rings[index].hasSteppedDown = false }
-    minority.hasClaims = true
-    beginGrace(&node)
   }
 }

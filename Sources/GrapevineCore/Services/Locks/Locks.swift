@@ -85,7 +85,6 @@ extension Locks {
     if isJoining, node.livePeerCount <= 1 { grace.listeningSince = node.clock }
     grace.isNew = false
     minority.recordArrival(of: member, &node)
-    resumeCandidacies(&node)
     if !minority.permitsClaims || minority.hasClaims { nextDue = min(nextDue, node.clock) }
     if hasRings || minority.isCalling { scheduleHandshake(member, &node) }
     // Ask a returning member to reconfirm its locks. They may have been granted to others, and the
@@ -168,7 +167,6 @@ extension Locks {
 extension Locks {
   /// Returns the time from which the node may take the locks of a ring.
   func allowedAt(in ring: RingID?, now: Instant) -> Instant {
-    guard !hasSteppedDown(in: ring) else { return .never }
     guard let lease = lease(in: ring) else { return max(grace.endsAt, minority.endsAt) }
     return lease.isRunning(at: now) ? grace.endsAt : .never
   }
