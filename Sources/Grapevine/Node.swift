@@ -106,6 +106,9 @@ public final class Node: Sendable {
       sealing: sealing
     )
     hub.messages.start(runtime: runtime, loop: loop)
+    if seedRefresher.hasSeeds || configuration.joinsAtStart {
+      runtime.withEngine { $0.beginSearch(now: $1) }
+    }
     if journal != nil { runtime.withEngine { engine, _ in engine.enableDetails() } }
     do {
       if configuration.statusPage.isOnGossipPort {

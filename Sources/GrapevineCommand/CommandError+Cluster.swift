@@ -14,7 +14,9 @@ extension CommandError {
   }
 
   init(joining failures: [AddressFailure], within limit: Duration) {
-    let lines = failures.map { "\n  \($0)" }.joined()
+    let reasons =
+      failures.isEmpty ? [SearchObstacle.blockedPeer.rawValue] : failures.map(\.description)
+    let lines = reasons.map { "\n  \($0)" }.joined()
     self.init("no node could be joined within \(limit.text):\(lines)")
   }
 

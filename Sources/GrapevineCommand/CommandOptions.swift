@@ -147,9 +147,10 @@ extension CommandOptions {
     Row(
       "--minority-wait TIME",
       "How long a host waits before it takes the lead when most members have fallen silent; 0s "
-        + "turns the wait off. It has no effect with --majority-of."
+        + "turns the wait off. It has no effect with --majority-of or --stop-in-minority."
     )
     .duration(\.node.minorityWait, "0s..24h", "0s or 2min").limited(to: [.lead]),
+    NodeOptions.minorityOption.applied(to: \Self.node).limited(to: [.lead]),
     NodeOptions.statusPageOption.describingDefault { _ in "local" }
       .applied(to: \Self.node).limited(to: [.lead]),
     Row("--stop-timeout TIME", "The time between SIGTERM and SIGKILL when COMMAND is stopped.")

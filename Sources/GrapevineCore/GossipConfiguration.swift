@@ -209,6 +209,14 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// Zero turns the wait off. Rings with a majority or with their own store ignore it.
   public var minorityWait: Duration = .seconds(30)
 
+  /// Whether a node holds no lock and isn't ready, unless it is with at least half of its cluster.
+  ///
+  /// That stops a node in a minority, however long ``minorityWait`` is. It also stops a new node
+  /// until it has found its cluster. A node with seeds founds a cluster only if its own address is
+  /// among them, it has tried the others, and none refuses it. Set this on all nodes. Rings with
+  /// their own store ignore it.
+  public var stopsInMinority: Bool = false
+
   /// The maximum number of locks for which a node remembers the last epoch and the requesters, 1 to
   /// 16,777,216.
   ///

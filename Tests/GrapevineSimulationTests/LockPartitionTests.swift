@@ -80,6 +80,51 @@ private struct Ring {
     #expect(ring.holders == [0])
   }
 
+  @Test(arguments: [(3, 0), (5, 30), (9, 5)], [true, false])
+  func `with the setting, a deaf or mute holder stops until it is back`(
+    size: (count: Int, wait: Int),
+    isDeaf: Bool
+  ) throws {
+    let ring = try Ring(Array(repeating: nil, count: size.count)) {
+      ($1.stopsInMinority, $1.minorityWait) = (true, .seconds(size.wait))
+    }
+    try ring.claim(at: 0)
+    let others = Array(1..<size.count)
+    ring.simulation.partitionOneWay(from: isDeaf ? others : [0], to: isDeaf ? [0] : others)
+    try ring.run(12)
+    #expect(ring.holders == [])
+    try ring.claim(at: 0, for: 40)
+    #expect(ring.holders == [] && ring.simulation.read(0) { $0.connectivity(now: $1) } == .minority)
+    ring.simulation.healAll()
+    try ring.run(20)
+    #expect(ring.holders == [0])
+  }
+
+  @Test(arguments: [(["node-1"], true), (["visitor"], false), (["new-1", "new-2"], true)])
+  func `a stopped survivor goes on with a host that returns, or with enough new ones`(
+    names: [String],
+    goesOn: Bool
+  ) throws {
+    let ring = try Ring([nil, nil, nil]) { $1.stopsInMinority = true }
+    for node in 1...2 { ring.simulation.crash(node) }
+    try ring.claim(at: 0, for: 100)
+    #expect(ring.holders == [])
+    for name in names {
+      ring.simulation.join(ring.simulation.add(name: name, generation: 2_000), to: 0)
+    }
+    try ring.run(10)
+    #expect(ring.holders == (goesOn ? [0] : []))
+  }
+
+  @Test func `members that vanish while they drain stop nobody`() throws {
+    let ring = try Ring([nil, nil, nil]) { $1.stopsInMinority = true }
+    for node in 1...2 { _ = try ring.simulation.mutate(node) { try $0.beginLeaving(now: $1) } }
+    try ring.claim(at: 0)
+    for node in 1...2 { ring.simulation.crash(node) }
+    try ring.run(20)
+    #expect(ring.holders == [0])
+  }
+
   @Test func `processes that end cause no wait`() throws {
     let ring = try Ring([nil, nil, nil])
     try ring.claim(at: 0)

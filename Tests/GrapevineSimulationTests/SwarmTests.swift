@@ -68,7 +68,9 @@ private let seeds: Range<UInt64> = {
         undrawn.remove(value.name)
       }
     }
-    #expect(undrawn == ["lockGrace", "minorityWait", "lockMemoryLimit", "messages"])
+    #expect(
+      undrawn == ["lockGrace", "minorityWait", "stopsInMinority", "lockMemoryLimit", "messages"]
+    )
   }
 
   /// Creates a run with a short fault phase.

@@ -38,11 +38,15 @@ struct CommandSession: Sendable {
     let forwarded = job == nil ? [] : [SIGQUIT, SIGPWR, SIGXCPU, SIGVTALRM, SIGIO]
     let signals = StopSignals.prepareForNode(also: forwarded)
     let keys = try options.node.keyFile.map(KeyFile.init)
+    var options = options
+    if options.node.joinAddresses.isEmpty {
+      options.node.joinAddresses = [AddressArgument.withPort(":7000")]
+    }
     let node = try options.node.start(keys: keys, logSink: logSink)
     let session = CommandSession(node: node, options: options)
     defer { session.node.close() }
     return try signals.run(for: job, reload: keys?.reloader(for: node)) {
-      try await session.join()
+      try await session.join(heedsRefusals: job != nil)
       return try await body(session)
     } willStop: {
       // Stop voting now, since a replacement may start while `body` is still stopping.
@@ -52,11 +56,12 @@ struct CommandSession: Sendable {
     }
   }
 
-  private func join() async throws {
-    let (given, timeout) = (options.node.joinAddresses, options.node.joinTimeout)
-    let addresses = given.isEmpty ? [AddressArgument.withPort(":7000")] : given
-    let joiner = Joiner(node: node, addresses: addresses, timeout: timeout) { _ in }
-    let outcome = await joiner.run(untilFirstAnswer: true)
+  private func join(heedsRefusals: Bool) async throws {
+    let (addresses, timeout) = (options.node.joinAddresses, options.node.joinTimeout)
+    var joiner = Joiner(node: node, addresses: addresses, timeout: timeout) { _ in }
+    joiner.heedsRefusals = heedsRefusals
+    let outcome =
+      options.node.stopsInMinority ? await joiner.wait() : await joiner.run(untilFirstAnswer: true)
     try checkNameConflict()
     switch outcome {
     case .connected, .alone: break

@@ -8,11 +8,15 @@ struct Joiner: Sendable {
   let addresses: [String]
   let timeout: Duration
   let report: @Sendable (Progress) -> Void
+  /// Whether a seed's refusal outweighs the peers that are not in a cluster either.
+  var heedsRefusals: Bool = true
 
   enum Progress: Sendable {
     /// An address hasn't answered yet, and is being retried.
     case waiting([AddressFailure])
     case connected([String])
+    /// No refusal outweighs the first answer.
+    case accepted
     /// The node has a peer, but these addresses never answered.
     case unreached([AddressFailure])
   }
@@ -31,15 +35,34 @@ struct Joiner: Sendable {
 }
 
 extension Joiner {
+  /// Waits without a deadline for a node that has the addresses as its seeds.
+  func wait() async -> Outcome {
+    guard await node.waitForCluster() else { return .ended }
+    return hasLivePeer ? .connected : .alone(node.seedFailures)
+  }
+
+  /// Returns whether a node that has met a peer may go on, and waits while a refusal says no.
+  private func isAccepted(by deadline: Instant) async -> Bool {
+    guard heedsRefusals, !(await node.waitForCluster(atMost: Node.joinGracePeriod)), isRefused
+    else { return true }
+    return await node.waitForCluster(atMost: deadline.duration(since: MachineClock.now))
+  }
+
   /// Tries all addresses; with `untilFirstAnswer`, the first success cancels the other attempts.
   func run(untilFirstAnswer: Bool = false) async -> Outcome {
     let deadline = MachineClock.now + timeout
+    node.addSeeds(addresses)
+    var mayGoOn: Bool?
     let results = await withTaskGroup(of: JoinAttempt?.self) { group in
       for address in addresses { group.addTask { await join(address, until: deadline) } }
       var results: [JoinAttempt?] = []
       for await result in group {
         results.append(result)
-        if untilFirstAnswer, result?.joined.isEmpty == false { break }
+        guard mayGoOn == nil, result?.joined.isEmpty == false else { continue }
+        mayGoOn = await isAccepted(by: deadline)
+        guard mayGoOn == true else { continue }
+        report(.accepted)
+        if untilFirstAnswer { break }
       }
       group.cancelAll()
       return results
@@ -47,7 +70,9 @@ extension Joiner {
     let attempts = results.compactMap(\.self)
     guard attempts.count == results.count else { return .ended }
     let failures = attempts.filter(\.joined.isEmpty).flatMap(\.failures)
-    if hasLivePeer || !attempts.allSatisfy(\.joined.isEmpty) {
+    if mayGoOn == nil, hasLivePeer { mayGoOn = await isAccepted(by: deadline) }
+    if let mayGoOn {
+      guard mayGoOn else { return hasEnded ? .ended : .failed(failures) }
       if !failures.isEmpty { report(.unreached(failures)) }
       return .connected
     }
@@ -55,6 +80,10 @@ extension Joiner {
   }
 
   private var hasLivePeer: Bool { node.liveMemberCount > 1 }
+
+  private var isRefused: Bool {
+    heedsRefusals && [.refused, .blockedPeer].contains(node.searchObstacle)
+  }
 
   /// Retries one address until the join succeeds, the deadline passes, or retrying is pointless.
   ///
@@ -78,7 +107,9 @@ extension Joiner {
       // because a host name can also resolve to nodes that haven't started yet.
       guard !attempt.failures.isEmpty else { return attempt }
       // Stop retrying once the node has a live peer, because gossip introduces all other members.
-      if hasLivePeer || MachineClock.now + Self.retryDelay >= deadline { return attempt }
+      if hasLivePeer && !isRefused || MachineClock.now + Self.retryDelay >= deadline {
+        return attempt
+      }
       if previous == nil { report(.waiting(attempt.failures)) }
       previous = attempt
       try? await Task.sleep(for: Self.retryDelay)

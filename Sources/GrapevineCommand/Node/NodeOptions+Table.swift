@@ -103,6 +103,14 @@ extension NodeOptions {
       ["off": .off, "local": .local, "metrics": .metrics, "network": .network]
     )
 
+  static let minorityOption: Option<NodeOptions> =
+    Row(
+      "--stop-in-minority",
+      "Doesn't lead and isn't ready while the node looks for its cluster, or is in a minority. It "
+        + "looks without a timeout. Set it on all nodes."
+    )
+    .flag(\.stopsInMinority)
+
   private static let nodeOnlyOptions: [Row] = [
     controlOption("Serves this user's commands, such as grapevine set, on a Unix socket at PATH."),
     Row(
@@ -139,6 +147,7 @@ extension NodeOptions {
       "The node's part in sharding: a participant owns keys, a viewer doesn't."
     )
     .choice(\.state, ["viewer": .viewer, "participant": .participant]),
+    minorityOption,
     statusPageOption,
     Row("--page-host NAME", "A host name under which a network page answers. Repeat it for more.")
       .accepts("a host name without a port") { $0.pageHosts.append(try $1.text()) }.repeatable,

@@ -15,6 +15,7 @@ struct NodeOptions: OptionTarget, Sendable, Equatable {
   var preset = Preset.lan
   var interval: Duration = .milliseconds(500)
   var minorityWait: Duration = GossipConfiguration().minorityWait
+  var stopsInMinority: Bool = false
   var initialKeys: [InitialKey] = []
   var state = PeerState.viewer
   var isJSON = false
@@ -120,6 +121,10 @@ extension NodeOptions {
     configuration.gossip.label = label
     configuration.gossip.interval = interval
     configuration.gossip.minorityWait = minorityWait
+    configuration.gossip.stopsInMinority = stopsInMinority
+    configuration.joinsAtStart = !joinAddresses.isEmpty
+    // Such a node has no deadline for its join, so the library can keep trying.
+    if stopsInMinority { configuration.seedAddresses = joinAddresses }
     configuration.gossip.fastDetection = !disablesFastDetection
     return configuration
   }

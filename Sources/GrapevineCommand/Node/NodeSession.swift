@@ -131,7 +131,8 @@ extension NodeSession {
 
   private func join() async {
     let (addresses, timeout) = (options.joinAddresses, options.joinTimeout)
-    switch await Joiner(node: node, addresses: addresses, timeout: timeout, report: handle).run() {
+    let joiner = Joiner(node: node, addresses: addresses, timeout: timeout, report: handle)
+    switch options.stopsInMinority ? await joiner.wait() : await joiner.run() {
     case .connected: startup.finishJoin()
     case .ended: break
     case .alone(let failures):
@@ -150,6 +151,7 @@ extension NodeSession {
       state.withLock { $0.isConnected = true }
       let through = names.map(ByteText.word).joined(separator: ", ")
       emit(SessionLine("connected", "through \(through)", ["through": names]))
+    case .accepted:
       Task {
         // The first node that answers may have just started itself.
         try await Task.sleep(for: Node.joinGracePeriod)

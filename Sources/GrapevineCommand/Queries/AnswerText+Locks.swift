@@ -16,11 +16,15 @@ extension AnswerText {
     return (lines.isEmpty ? ["no lock rings and no elections"] : lines) + majorities(answer)
   }
 
-  /// Returns a paragraph on the node's majorities and its minority wait, if there are any.
+  /// Returns a paragraph on the node's majorities, and on its connectivity if that is poor.
   static func majorities(_ answer: JSON) -> [String] {
     var lines: [String] = []
     if answer.isTrue("isInMinority") {
       lines.append("IN A MINORITY: most members don't answer, so this node waits to take locks")
+    } else if answer.string("connectivity") == "minority" {
+      lines.append("IN A MINORITY: most members don't answer")
+    } else if answer.string("connectivity") == "searching" {
+      lines.append("SEARCHING: this node still looks for its cluster")
     }
     for majority in answer.list("majorities") {
       let word = majority.word

@@ -5,16 +5,12 @@ extension Engine {
   func makeHello(_ purpose: StreamPurpose) -> [UInt8] {
     var bytes: [UInt8] = []
     Hello(label: node.outbox.label, purpose: purpose, instance: node.instance).write(to: &bytes)
-    writeIdentity(node.slot, to: &bytes)
-    return bytes
-  }
-
-  private func writeIdentity(_ slot: Int, to bytes: inout [UInt8]) {
-    let record = node.members[slot]
-    let head = Section.begin(record.key, in: &bytes)
-    Section.write(identity: record.id, to: &bytes)
-    Section.write(record.claim(now: node.clock), to: &bytes)
+    let head = Section.begin(node.key, in: &bytes)
+    Section.write(identity: node.id, to: &bytes)
+    Section.write(node.members[node.slot].claim(now: node.clock), to: &bytes)
+    if let isolation { Signal.isolation(isolation).write(to: &bytes) }
     Section.end(head, in: &bytes)
+    return bytes
   }
 
   mutating func handleHello(
@@ -50,6 +46,7 @@ extension Engine {
     )
     guard MemberKey(peer) == section.key else { throw .malformed }
     node.streams.identify(peer, hello.purpose, on: id)
+    if section.key != node.key { joins.search.recordHello(section, now: node.clock) }
     if let port {
       handleLivenessHello(section.key, from: UInt16(truncatingIfNeeded: port), session)
     } else if isInbound {

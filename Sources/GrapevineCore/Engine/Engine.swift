@@ -78,6 +78,7 @@ extension Engine {
     // Any step below may free a stream that a join is waiting for.
     defer { if !joins.pending.isEmpty { joins.advance(&node) } }
     guard !node.isSuperseded else { return }
+    if node.clock >= joins.search.dueAt { advanceSearch() }
     names.advanceCheck(&node)
     while let result = names.nextTakeoverResult(&node) { self.completeTakeover(result) }
     var base = ownVersion
@@ -119,7 +120,7 @@ extension Engine {
       deadline = min(deadline, joins.nextDue(node.streams, streamLimit: limit))
     }
     guard !node.isSuperseded else { return deadline }
-    deadline = min(deadline, heartbeats.nextDue)
+    deadline = min(deadline, min(heartbeats.nextDue, joins.search.dueAt))
     deadline = min(deadline, min(names.nextDue, messaging.nextDue))
     deadline = min(deadline, min(detector.nextDue, statuses.pending.dueAt))
     deadline = min(deadline, replication.nextDue)

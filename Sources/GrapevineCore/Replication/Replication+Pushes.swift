@@ -68,7 +68,7 @@ extension Replication {
         flow.addGap(hint, from: peer, .push, node)
       }
     case .wantsHints: hints.handleRequest(by: peer)
-    case .turn, .piece, .hints, nil: break
+    case .turn, .piece, .hints, .isolation, nil: break
     }
     if isShared, section.key == node.key, let state = section.state {
       writes.recordReturn(of: state.end)

@@ -167,19 +167,8 @@ extension NodeLog {
     case .down(let id, let detection):
       let fields: KeyValuePairs = ["member": "\(id)", "by": detection.name]
       append(detection == .history ? .info : .warning, "member is down", fields)
-    case .minority(.began(let answers, let members)):
-      append(
-        .warning,
-        "most members don't answer: this node takes no locks until they do or the wait ends",
-        ["answers": "\(answers)", "members": "\(members)", "setting": "gossip.minorityWait"]
-      )
-    case .minority(.regainedContact): append(.info, "enough members answer again", [:])
-    case .minority(.timedOut):
-      append(
-        .warning,
-        "most members still don't answer: this node takes locks without them",
-        ["risk": "if they still run, this node is not the only leader or holder"]
-      )
+    case .founded: append(.info, "founded a cluster", [:])
+    case .minority(let change): collect(change)
     case .majority(let status) where status.state == .reached:
       append(.info, "reached a majority", ["ring": status.ring])
     case .majority(let status):
@@ -224,6 +213,34 @@ extension NodeLog {
         ]
       )
     case .suspected, .refuted, .changed, .announced, .leaseRenewed: break
+    }
+  }
+
+  private func collect(_ change: MinorityWait.Change) {
+    switch change {
+    case .began(let answers, let members):
+      append(
+        .warning,
+        "most members don't answer: this node takes no locks until they do or the wait ends",
+        ["answers": "\(answers)", "members": "\(members)", "setting": "gossip.minorityWait"]
+      )
+    case .stopped(let answers, let members):
+      append(
+        .warning,
+        "most members don't answer: this node holds no locks until they do",
+        [
+          "answers": "\(answers)", "members": "\(members)",
+          "fix":
+            "restore the network or those members, or else restart the remaining nodes together",
+        ]
+      )
+    case .regainedContact: append(.info, "enough members answer again", [:])
+    case .timedOut:
+      append(
+        .warning,
+        "most members still don't answer: this node takes locks without them",
+        ["risk": "if they still run, this node is not the only leader or holder"]
+      )
     }
   }
 

@@ -37,6 +37,7 @@ extension ClusterView {
   }
 
   func writeMajorities(to json: inout JSONObject) {
+    json.add("connectivity", report.connectivity.rawValue)
     json.add("isInMinority", report.isInMinority)
     json.add("majorities", each: report.majorities) { json, status in
       json.add("ring", status.ring)

@@ -61,6 +61,14 @@ struct StatusRoutes: Sendable {
     guard node.status == .active else { return "the node has left or stopped" }
     guard !node.localMember.isLeaving else { return "the node is about to leave" }
     guard node.seedRefresher.firstContact.isOver else { return "the node is still joining" }
+    if node.runtime.inspectEngine({ engine, _ in engine.configuration.stopsInMinority }) {
+      switch node.connectivity {
+      case .searching:
+        return "the node still looks for its cluster: \((node.searchObstacle ?? .untried).rawValue)"
+      case .minority: return "most members don't answer"
+      case .connected: break
+      }
+    }
     guard workStartsBy.withLock({ $0 }) <= MonotonicClock.now() else {
       return "the program's work is starting"
     }

@@ -137,6 +137,9 @@ extension Node {
     /// Events that don't fit are dropped, as for ``watcherQueueLimit``.
     public var watcherQueueByteLimit = 67_108_864
 
+    /// Whether the node is about to join, so that it isn't a cluster of its own until then.
+    package var joinsAtStart: Bool = false
+
     /// The in-memory network to use; nil for the system's.
     package var memoryNetwork: (any SubstituteNetwork)?
 

@@ -78,10 +78,9 @@ extension AddressFailure.Reason {
   /// just started alone.
   package var isNoResponse: Bool {
     switch self {
-    case .unresolved, .deadlinePassed, .notJoined(.refused), .notJoined(.unreachable),
-      .notJoined(.timedOut), .notJoined(.closed):
-      true
-    case .malformed, .notJoined: false
+    case .unresolved, .deadlinePassed: true
+    case .notJoined(let failure): failure.isNoResponse
+    case .malformed: false
     }
   }
 }

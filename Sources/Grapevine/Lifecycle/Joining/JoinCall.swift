@@ -90,11 +90,8 @@ extension JoinCall {
   private func resolve(_ index: Int) async -> Step {
     switch PeerAddress(addresses[index], defaultPort: runtime.boundEndpoint.port) {
     case nil: return .failed(index, .malformed(rule: PeerAddress.rule))
-    case .endpoint(let endpoint)?:
-      seedRefresher.pin(endpoint)
-      return .resolved(index, [endpoint])
+    case .endpoint(let endpoint)?: return .resolved(index, [endpoint])
     case .host(let host, let port)?:
-      seedRefresher.addHostName(.host(host, port: port))
       do {
         let endpoints = try await loop.resolver.resolve(host, port: port)
         seedRefresher.recordResolved(endpoints, of: .host(host, port: port))

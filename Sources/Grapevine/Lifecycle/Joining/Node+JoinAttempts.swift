@@ -8,6 +8,7 @@ extension Node {
     timeout: Duration? = nil
   ) async throws(NodeError) -> [JoinAttempt] {
     try checkMayJoin()
+    addSeeds(addresses)
     let call = JoinCall(
       addresses: addresses,
       timeout: timeout,

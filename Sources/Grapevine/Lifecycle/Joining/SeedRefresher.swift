@@ -19,34 +19,8 @@ final class SeedRefresher: Sendable {
   /// The delay gives nodes that start together a few seconds to find each other.
   private static var roundsBeforeWarning: Int { 3 }
 
-  fileprivate struct State {
-    /// The host names passed to `join`, oldest first.
-    var hostNames: [PeerAddress] = []
-    /// The configuration's `seedAddresses`, parsed.
-    var configured: Set<PeerAddress> = []
-    /// The last non-empty result of the `seeds` closure.
-    var provided: Set<PeerAddress> = []
-    /// The endpoints of each name and seed, from its last successful resolution.
-    var resolved: [PeerAddress: Set<Endpoint>] = [:]
-    /// Literal endpoints passed to `join`, which are never removed from the engine's seeds.
-    var pinned: Set<Endpoint> = []
-    /// Endpoints at which the node reached itself, each with the time of its next retry.
-    ///
-    /// They are retried because another node may answer at a shared address.
-    var selfEndpoints: [Endpoint: Instant] = [:]
-    /// Endpoints at which a node of another cluster answered, kept to warn only once per endpoint.
-    var foreignEndpoints: Set<Endpoint> = []
-    /// The last failure at each endpoint; cleared when a peer is live.
-    var failures: [Endpoint: AddressFailure] = [:]
-    /// Endpoints with a join in progress.
-    ///
-    /// Rounds skip them, so that retries to a silent endpoint can't use up all streams.
-    var inFlight: Set<Endpoint> = []
-    var node: (runtime: NodeRuntime, hub: NodeHub)?
-    var isRunning = false
-    var peerWasLost = false
-    var isStopped = false
-  }
+  /// The longest back-off, in intervals, while the node's work waits for the seeds.
+  private static var waitingBackoffLimit: Int { 4 }
 
   /// The addresses to resolve in one round.
   private struct Addresses {
@@ -59,16 +33,6 @@ final class SeedRefresher: Sendable {
     var literal: Set<Endpoint> {
       Set(all.compactMap { if case .endpoint(let endpoint) = $0 { endpoint } else { nil } })
     }
-  }
-
-  /// The result of resolving the seeds and host names in one round.
-  fileprivate struct Resolution {
-    /// The result of the `seeds` closure; nil if there is no closure or it returned nothing.
-    var provided: Set<PeerAddress>?
-    /// The endpoints of each address; names that failed to resolve are omitted.
-    var endpoints: [PeerAddress: Set<Endpoint>] = [:]
-
-    var all: Set<Endpoint> { endpoints.values.reduce(into: []) { $0.formUnion($1) } }
   }
 
   private enum WakeReason {
@@ -123,10 +87,40 @@ extension SeedRefresher {
     if hasSeeds { try startThread() }
   }
 
-  private var hasSeeds: Bool { seeds != nil || !seedAddresses.isEmpty }
+  var hasSeeds: Bool { seeds != nil || !seedAddresses.isEmpty }
+
+  var failures: [AddressFailure] {
+    state.withLock { $0.failures.values.sorted { $0.address < $1.address } }
+  }
+
+  /// Adds the addresses of a join to the seeds, so that the node founds no cluster without them.
+  func add(_ addresses: [String], _ runtime: NodeRuntime) {
+    guard !addresses.isEmpty else { return }
+    runtime.withEngine { $0.beginSearch(now: $1) }
+    for text in addresses {
+      switch PeerAddress(text, defaultPort: runtime.boundEndpoint.port) {
+      case .endpoint(let endpoint)?: pin(endpoint)
+      case let name?: addHostName(name)
+      case nil: break
+      }
+    }
+    publishSeeds()
+  }
+
+  /// Tells the engine the current addresses of all seeds.
+  private func publishSeeds() {
+    guard let (runtime, _) = state.withLock({ $0.node }) else { return }
+    let (bound, own) = (runtime.boundEndpoint, runtime.advertisedEndpoint)
+    runtime.withEngine { engine, now in
+      guard engine.connectivity(now: now) == .searching else { return }
+      // Read under the engine's lock, so that an older list never follows a newer one.
+      let (endpoints, isComplete) = state.withLock { $0.seedList(needsProvided: seeds != nil) }
+      engine.setSeeds(endpoints.map { $0 == bound ? own : $0 }, isComplete: isComplete, now: now)
+    }
+  }
 
   /// Adds a host name to resolve periodically.
-  func addHostName(_ name: PeerAddress) {
+  private func addHostName(_ name: PeerAddress) {
     state.withLock { state in
       guard !state.hostNames.contains(name) else { return }
       if state.hostNames.count == nameLimit { state.hostNames.removeFirst() }
@@ -142,10 +136,11 @@ extension SeedRefresher {
   /// Records the endpoints that `join` resolved a host name to.
   func recordResolved(_ endpoints: [Endpoint], of name: PeerAddress) {
     state.withLock { $0.resolved[name, default: []].formUnion(endpoints) }
+    publishSeeds()
   }
 
   /// Pins a literal endpoint that was passed to `join`, so that it stays a seed.
-  func pin(_ endpoint: Endpoint) {
+  private func pin(_ endpoint: Endpoint) {
     state.withLock { state in
       if state.pinned.count < nameLimit { state.pinned.insert(endpoint) }
     }
@@ -189,6 +184,8 @@ extension SeedRefresher {
     var roundsAlone = 0
     var hasWarned = false
     var isFirst = hasSeeds
+    let warnsAt = lastRound + minimumInterval * 2
+    var reported: SearchObstacle?
     defer { firstContact.end() }
     // Delay the first round if there are no seeds. In that case `join` started this thread, and is
     // already resolving the host name.
@@ -210,11 +207,20 @@ extension SeedRefresher {
           (roundsAlone, hasWarned) = (0, false)
           state.withLock { $0.failures = [:] }
         }
+        if lastRound >= warnsAt, let obstacle, obstacle != reported {
+          reported = obstacle
+          log.write(
+            .warning,
+            "this node waits until it has found its cluster",
+            ["reason": obstacle.rawValue]
+          )
+        }
         contactUnknown(reportingTo: isFirst ? firstContact : nil)
         isFirst = false
         lastRound = MonotonicClock.now()
-        due = lastRound + jittered(isAlone ? backoff : maximumInterval)
+        due = lastRound + jittered(isAlone || obstacle != nil ? backoff : maximumInterval)
         backoff = isAlone ? min(backoff * 2, maximumInterval) : minimumInterval
+        if obstacle != nil { backoff = min(backoff, minimumInterval * Self.waitingBackoffLimit) }
       }
     }
   }
@@ -239,6 +245,13 @@ extension SeedRefresher {
     return runtime.inspectEngine { engine, _ in engine.liveMemberCount } <= 1
   }
 
+  /// Why the node's work waits for the seeds; nil if it doesn't.
+  private var obstacle: SearchObstacle? {
+    state.withLock { $0.node }?.runtime.inspectEngine { engine, _ in
+      engine.configuration.stopsInMinority ? engine.searchObstacle : nil
+    }
+  }
+
   /// Whether the node should still join others; false once it has left, lost its name or closed.
   private var isActive: Bool {
     state.withLock { $0.node }?.hub.status == .active
@@ -248,7 +261,7 @@ extension SeedRefresher {
   ///
   /// A single failure doesn't merit a warning, because the seed is retried.
   private func warnOfFailingSeeds() -> Bool {
-    let failures = state.withLock { $0.failures.values.map(\.description).sorted() }
+    let failures = failures.map(\.description)
     guard hasSeeds, !failures.isEmpty else { return false }
     log.write(
       .warning,
@@ -270,6 +283,7 @@ extension SeedRefresher {
     guard let (runtime, _) = state.withLock({ $0.node }) else { return }
     let stale = state.withLock { $0.apply(resolution) }
     if !stale.isEmpty { runtime.withEngine { engine, now in engine.removeSeeds(stale, now: now) } }
+    publishSeeds()
     contactUnknown(among: resolution.all.subtracting(addresses.literal), contact)
   }
 
@@ -356,35 +370,15 @@ extension SeedRefresher {
         }
       }
     }
+    // A waiting node looks up its names more often than anybody wants to read about it.
+    let isRepeated = obstacle == .unresolved
     for (name, answer) in answers.wait(until: { $0.count == nameCount ? $0 : nil }) {
       switch answer {
       case .success(let found): endpoints[name] = Set(found)
       case .failure(let error):
-        log.write(.warning, "a name does not resolve", ["reason": "\(error)"])
+        log.write(isRepeated ? .debug : .warning, "a name does not resolve", ["reason": "\(error)"])
       }
     }
     return endpoints
-  }
-}
-
-extension SeedRefresher.State {
-  /// Returns the endpoints to skip for now, because they lead to this node or are being joined.
-  fileprivate mutating func excludedEndpoints(at now: Instant) -> Set<Endpoint> {
-    selfEndpoints = selfEndpoints.filter { $0.value > now }
-    return inFlight.union(selfEndpoints.keys)
-  }
-
-  /// Stores a round's results, and returns the endpoints that no seed or name resolves to any more.
-  ///
-  /// A name that failed to resolve keeps its previous endpoints, and an empty result of the `seeds`
-  /// closure keeps the previous seeds. An address that is no longer listed loses its endpoints.
-  fileprivate mutating func apply(_ resolution: SeedRefresher.Resolution) -> Set<Endpoint> {
-    func allEndpoints() -> Set<Endpoint> { resolved.values.reduce(into: []) { $0.formUnion($1) } }
-    let before = allEndpoints()
-    if let provided = resolution.provided { self.provided = provided }
-    resolved.merge(resolution.endpoints) { _, new in new }
-    let current = self.provided.union(configured).union(hostNames)
-    resolved = resolved.filter { current.contains($0.key) }
-    return before.subtracting(allEndpoints()).subtracting(pinned)
   }
 }

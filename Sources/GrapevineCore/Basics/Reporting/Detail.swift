@@ -10,6 +10,8 @@ package enum Detail: Sendable, Hashable {
   case announced(LockScope)
 
   // The remaining cases are emitted even if details are not enabled.
+  /// This node's seeds have shown no cluster, so it has started one.
+  case founded
   case minority(MinorityWait.Change)
   /// This node has reached or lost the majority of a ring.
   case majority(MajorityStatus)

@@ -38,6 +38,11 @@ public enum JoinFailure: Error, Sendable, Hashable {
   case closed
 }
 
+extension JoinFailure {
+  /// Whether no process has answered.
+  package var isNoResponse: Bool { [.refused, .unreachable, .timedOut, .closed].contains(self) }
+}
+
 extension JoinFailure: CustomStringConvertible {
   /// The reason in words.
   public var description: String {

@@ -86,6 +86,7 @@ package struct EngineReport: Sendable {
   package var peers: [PeerReport]
   package var heldLockCount: Int
   package var majorities: [MajorityStatus]
+  package var connectivity: Connectivity
   /// Whether the node takes no locks without a lease, because most members don't answer it.
   package var isInMinority: Bool
   package var stalls: [ReplicaStall]

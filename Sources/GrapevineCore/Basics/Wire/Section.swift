@@ -67,6 +67,7 @@ package struct Section: Sendable {
     package static let checked: UInt8 = 13
     package static let longPiece: UInt8 = 14
     package static let wantsHints: UInt8 = 15
+    package static let isolation: UInt8 = 16
   }
 
   package static let completeFlag: UInt8 = 1
@@ -134,7 +135,7 @@ package struct Section: Sendable {
         guard case nil = exit else { throw .malformed }
         exit = try ExitMark.read(bytes, &field)
       case Tag.checked: exit?.isChecked = true
-      case Tag.turn...Tag.hints, Tag.longPiece, Tag.wantsHints:
+      case Tag.turn...Tag.hints, Tag.longPiece...Tag.isolation:
         guard case nil = signal else { throw .malformed }
         signal = try Signal.read(tag, bytes, &field)
       default:

@@ -1,4 +1,4 @@
-/// A field of a section that steers dissemination, and changes no state.
+/// A field of a section that steers the protocol, and changes no state.
 ///
 /// A release that doesn't know these fields skips them, and forwards them unchanged.
 package enum Signal: Sendable, Hashable {
@@ -18,6 +18,8 @@ package enum Signal: Sendable, Hashable {
   case hints(Range<Int>)
   /// The sender asks for the receiver's next hints; see ``HintRequests``.
   case wantsHints
+  /// The sender of a hello is not with its cluster.
+  case isolation(Isolation)
 
   /// The size of a section that holds only a turn.
   static let turnSectionSize: Int = Section.overhead + 4
@@ -53,6 +55,9 @@ package enum Signal: Sendable, Hashable {
       field = Section.begin(tag: Section.Tag.hints, in: &bytes)
       bytes += source[content]
     case .wantsHints: field = Section.begin(tag: Section.Tag.wantsHints, in: &bytes)
+    case .isolation(let isolation):
+      field = Section.begin(tag: Section.Tag.isolation, in: &bytes)
+      bytes.append(isolation.rawValue)
     }
     Section.end(field, in: &bytes)
   }
@@ -99,6 +104,9 @@ package enum Signal: Sendable, Hashable {
       return .hints(content)
     }
     guard tag != Section.Tag.wantsHints else { return .wantsHints }
+    guard tag != Section.Tag.isolation else {
+      return .isolation(Isolation(rawValue: try reader.byte(bytes)) ?? .searching)
+    }
     let number = UInt32(truncatingIfNeeded: try reader.fixed(bytes, size: 4))
     let signal: Signal =
       switch tag {

@@ -2,6 +2,7 @@
 /// leave.
 struct Joins: Sendable {
   private(set) var pending: [PendingJoin] = []
+  var search: SeedSearch = SeedSearch()
   var leaving: Leaving?
 
   func index(of ticket: JoinTicket?) -> Int? {
@@ -20,9 +21,14 @@ struct Joins: Sendable {
     _ node: inout LocalNode
   ) {
     guard let index = index(of: ticket) else { return }
-    pending.remove(at: index)
-    node.emit(.joinFinished(ticket, outcome))
+    remove(at: index, outcome, &node)
     advance(&node)
+  }
+
+  private mutating func remove(at index: Int, _ outcome: JoinOutcome, _ node: inout LocalNode) {
+    let join = pending.remove(at: index)
+    search.record(outcome, of: join.endpoint, now: node.clock)
+    node.emit(.joinFinished(join.ticket, outcome))
   }
 
   /// Fails all joins because the node has left or given up its name.
@@ -67,9 +73,8 @@ extension Joins {
     while index < pending.count {
       let join = pending[index]
       if node.clock >= join.deadline, !node.streams.contains(where: { $0.owner == join.owner }) {
-        pending.remove(at: index)
         let hasTried = join.isSuspended || join.preemptionCount > 0
-        node.emit(.joinFinished(join.ticket, .failed(hasTried ? .timedOut : .busy)))
+        remove(at: index, .failed(hasTried ? .timedOut : .busy), &node)
         continue
       }
       if node.clock >= join.dueAt, node.streams.outboundCount < node.configuration.joinStreamLimit {

@@ -7,12 +7,15 @@ struct LockGrace: Sendable {
   var isNew: Bool = true
   /// Whether most members can't reach this node, and so may have taken its locks.
   var isDamped: Bool = false
+  // These two are set only with `stopsInMinority`.
+  var isSearching: Bool = false
+  var isInMinority: Bool = false
 
   init(_ length: Duration, now: Instant) {
     (listeningSince, periodEndsAt) = (now, now + length)
   }
 
-  var endsAt: Instant { isDamped ? .never : periodEndsAt }
+  var endsAt: Instant { isDamped || isSearching || isInMinority ? .never : periodEndsAt }
 
   mutating func extend(to end: Instant, now: Instant) {
     (listeningSince, periodEndsAt) = (now, max(periodEndsAt, end))

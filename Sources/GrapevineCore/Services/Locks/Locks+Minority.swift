@@ -7,6 +7,32 @@ extension Locks {
     return minority.permitsClaims
   }
 
+  mutating func setSearching(_ isSearching: Bool, _ node: inout LocalNode) {
+    guard minority.isEndless, isSearching != grace.isSearching else { return }
+    grace.isSearching = isSearching
+    startOver(.minority, &node)
+  }
+
+  /// Records a member that may only be cut off, and calls the roll if this node may be the one.
+  mutating func recordLoss(of member: MemberKey, _ node: inout LocalNode) {
+    guard let slot = node.members.slot(of: member) else { return }
+    // A scale-down may kill members in their drain period.
+    guard !minority.isEndless || !node.isLeaving(slot) else {
+      return minority.recordEnd(of: member)
+    }
+    let isRival =
+      possibleHolders.mayHoldAny(member)
+      || rings.contains { node.usesMajority(member, in: $0.scope) != nil }
+    minority.recordLoss(inSlot: slot, isRival: isRival && isInUse, node)
+    let hasLostMost = minority.hasLostMost(liveCount: node.members.liveCount)
+    if minority.isEndless, hasLostMost || minority.haveLossesDoubled {
+      minority.doubt(now: node.clock)
+      callRollIfNeeded(&node)
+    } else if hasLostMost, rings.contains(where: \.waitsInMinority) {
+      callRollIfNeeded(&node)
+    }
+  }
+
   mutating func callRollIfNeeded(_ node: inout LocalNode) {
     guard minority.needsRollCall(now: node.clock) else { return }
     let peers = node.livePeers
@@ -29,7 +55,12 @@ extension Locks {
     if let change = minority.advance(liveCount: node.members.liveCount, now: node.clock) {
       node.emit(.detail(.minority(change)))
       node.emit(.peerChanged(node.id))
-      if change == .regainedContact { beginGrace(&node) }
+      if minority.isEndless {
+        grace.isInMinority = minority.isCalling
+        startOver(.minority, &node)
+      } else if change == .regainedContact {
+        beginGrace(&node)
+      }
     }
     minority.pingLostRival(&node)
     if minority.permitsClaims, exchange(&minority.hasClaims, with: false) { resumeClaims(&node) }

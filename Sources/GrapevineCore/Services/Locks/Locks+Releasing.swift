@@ -29,8 +29,13 @@ extension Locks {
   /// Starts or ends a time without locks, in which other members consider this node dead.
   mutating func toggleDamping(_ node: inout LocalNode) {
     grace.isDamped.toggle()
+    startOver(.damped, &node)
+  }
+
+  /// Drops all locks, and repeats all claims after a new grace period.
+  mutating func startOver(_ loss: LockLoss, _ node: inout LocalNode) {
     beginGrace(&node)
-    dropHeldLocks(.damped, &node)
+    dropHeldLocks(loss, &node)
     resumeClaims(&node)
   }
 

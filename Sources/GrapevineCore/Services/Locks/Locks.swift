@@ -38,7 +38,7 @@ struct Locks: Sendable {
     memory = LockMemory(limit: configuration.lockMemoryLimit)
     possibleHolders = PossibleHolders(limit: configuration.lockMemoryLimit)
     grace = LockGrace(configuration.lockGrace, now: now)
-    minority = MinorityWait(configuration.minorityWait)
+    minority = MinorityWait(configuration)
   }
 
   /// Returns the epoch of a lock that this node holds, or nil if it doesn't hold the lock.
@@ -101,21 +101,12 @@ extension Locks {
 
   /// Handles a member that is no longer live; unless it `hasEnded`, it may only be cut off.
   mutating func handleDeparture(of member: MemberKey, hasEnded: Bool, _ node: inout LocalNode) {
-    guard isInUse else { return }
-    nextDue = min(nextDue, node.clock)
-    guard !hasEnded, !Mutation.majorityTrustsDown.isEnabled else {
-      minority.recordEnd(of: member)
-      return endLeases(of: member, &node)
+    if isInUse || minority.isCalling { nextDue = min(nextDue, node.clock) }
+    guard hasEnded || Mutation.majorityTrustsDown.isEnabled else {
+      return recordLoss(of: member, &node)
     }
-    let isRival =
-      possibleHolders.mayHoldAny(member)
-      || rings.contains { node.usesMajority(member, in: $0.scope) != nil }
-    minority.recordLoss(of: member, isRival: isRival, now: node.clock)
-    if minority.hasLostMost(liveCount: node.members.liveCount),
-      rings.contains(where: \.waitsInMinority)
-    {
-      callRollIfNeeded(&node)
-    }
+    minority.recordEnd(of: member)
+    if isInUse { endLeases(of: member, &node) }
   }
 
   mutating func forget(_ member: MemberKey, _ node: inout LocalNode) {
@@ -135,6 +126,7 @@ extension Locks {
     guard !Mutation.lockDropsOnReport.isEnabled else { return dropHeldLocks(.contested, &node) }
     grace.listeningSince = node.clock
     minority.doubt(now: node.clock)
+    if minority.isEndless { callRollIfNeeded(&node) }
     if !claims.isEmpty { confirm(with: node.livePeers, &node) }
   }
 

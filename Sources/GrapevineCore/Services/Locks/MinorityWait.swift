@@ -6,12 +6,16 @@
 package struct MinorityWait: Sendable {
   package enum Change: Sendable, Hashable {
     case began(answers: Int, members: Int)
+    /// The wait has begun, and has no end.
+    case stopped(answers: Int, members: Int)
     case regainedContact
     case timedOut
   }
 
   private struct Loss: Sendable {
     let member: MemberKey
+    let name: String
+    let endpoint: Endpoint
     let time: Instant
     let isRival: Bool
   }
@@ -20,6 +24,8 @@ package struct MinorityWait: Sendable {
     var answers: Set<MemberKey>
     /// When missing answers mean a minority, or nil once they have.
     var overdueAt: Instant?
+    /// Whether half of the members are too few, because one of them is new.
+    var needsMost: Bool = false
   }
 
   /// The maximum number of lost members that a node remembers.
@@ -28,6 +34,11 @@ package struct MinorityWait: Sendable {
   /// The number of intervals within which losses probably have one cause.
   private static let lossSpread: Int = 20
 
+  /// The fewest intervals for which a loss counts if the wait is endless.
+  private static let lossLifetime: Int = 60
+
+  /// Whether only enough answers end the wait; see `stopsInMinority`.
+  let isEndless: Bool
   private let length: TimeAmount
   /// The members that were lost to silence and haven't returned, oldest first.
   private var losses: [Loss] = []
@@ -43,8 +54,12 @@ package struct MinorityWait: Sendable {
   /// Whether any claim is being held back.
   var hasClaims: Bool = false
 
-  init(_ length: Duration) {
-    self.length = Mutation.lockIgnoresMinority.isEnabled ? .zero : TimeAmount(length)
+  init(_ configuration: GossipConfiguration) {
+    isEndless = configuration.stopsInMinority
+    let least = isEndless ? configuration.interval * Self.lossLifetime : .zero
+    length =
+      Mutation.lockIgnoresMinority.isEnabled
+      ? .zero : TimeAmount(max(configuration.minorityWait, least))
   }
 
   var isCalling: Bool { rollCall != nil }
@@ -64,6 +79,16 @@ package struct MinorityWait: Sendable {
   func needsRollCall(now: Instant) -> Bool { rollCall == nil && now < doubtEndsAt }
 
   func hasLostMost(liveCount: Int) -> Bool { recentLosses.count > liveCount }
+
+  /// Whether another roll call is worth its cost.
+  ///
+  /// A node that is cut off from a large cluster declares only a few members down at a time.
+  var haveLossesDoubled: Bool { recentLosses.count > 1 && recentLosses.count.nonzeroBitCount == 1 }
+
+  /// Returns whether a roll call has failed, or the losses show that one would.
+  func isInMinority(liveCount: Int, now: Instant) -> Bool {
+    now < endsAt || !isEndless && recentLosses.count { now.since($0.time) < length } > liveCount
+  }
 }
 
 // MARK: Members
@@ -75,10 +100,12 @@ extension MinorityWait {
     if rollCall == nil { doubtEndsAt = now.advanced(by: length) }
   }
 
-  mutating func recordLoss(of member: MemberKey, isRival: Bool, now: Instant) {
+  mutating func recordLoss(inSlot slot: Int, isRival: Bool, _ node: borrowing LocalNode) {
+    let (member, now) = (node.members.key(inSlot: slot), node.clock)
+    let (name, endpoint) = (node.members.id(inSlot: slot).name, node.members.endpoint(inSlot: slot))
     ageLosses(now: now)
     if losses.count == Self.lossLimit { losses.removeFirst() }
-    losses.append(Loss(member: member, time: now, isRival: isRival))
+    losses.append(Loss(member: member, name: name, endpoint: endpoint, time: now, isRival: isRival))
     rollCall?.answers.remove(member)
     if recentLosses.contains(where: \.isRival) { doubt(now: now) }
   }
@@ -102,6 +129,15 @@ extension MinorityWait {
     } else if rollCall == nil, let index = recentLosses.indices.first {
       // A new member replaces a lost one. Otherwise steady churn would add up to a lost majority.
       losses.remove(at: index)
+    } else if isEndless, let slot = node.members.slot(of: member) {
+      // A host may come back long after its member has expired.
+      let (name, endpoint) = (
+        node.members.id(inSlot: slot).name, node.members.endpoint(inSlot: slot)
+      )
+      let count = losses.count
+      losses.removeAll { $0.name.hasSameBytes(as: name) || $0.endpoint == endpoint }
+      // The temporary node of a command must not tip the balance.
+      if losses.count == count { rollCall?.needsMost = true }
     }
   }
 
@@ -115,6 +151,7 @@ extension MinorityWait {
 extension MinorityWait {
   mutating func beginRollCall(presuming answers: [MemberKey], overdueAt: Instant) {
     rollCall = RollCall(answers: Set(answers), overdueAt: overdueAt)
+    if isEndless { doubtEndsAt = .never }
   }
 
   mutating func recordAnswer(from member: MemberKey) { rollCall?.answers.insert(member) }
@@ -123,7 +160,7 @@ extension MinorityWait {
     if reunionEndsAt ?? .never <= now { reunionEndsAt = nil }
     guard let call = rollCall else { return nil }
     let (answers, members) = (call.answers.count + 1, liveCount + recentLosses.count)
-    if 2 * answers >= members {
+    if 2 * answers >= members + (call.needsMost ? 1 : 0) {
       (rollCall, doubtEndsAt) = (nil, .zero)
       if answers > 1 { lastPings = (Self.lastPingCount, now.advanced(by: .nanoseconds(1))) }
       return call.overdueAt == nil ? .regainedContact : nil
@@ -134,7 +171,8 @@ extension MinorityWait {
     }
     guard call.overdueAt ?? .never <= now else { return nil }
     rollCall?.overdueAt = nil
-    return .began(answers: answers, members: members)
+    return isEndless
+      ? .stopped(answers: answers, members: members) : .began(answers: answers, members: members)
   }
 
   /// Invites a recently lost rival to refute its status, if that is due.

@@ -96,7 +96,7 @@ private let durations: [Limit<Duration>] = [
     #expect(configuration.streamTimeout == .seconds(10))
     #expect(configuration.streamQueueLimit == 256 * 1_024)
     #expect(configuration.streamMemoryLimit == 8 * 1_024 * 1_024)
-    #expect(configuration.minorityWait == .seconds(30))
+    #expect(configuration.minorityWait == .seconds(30) && !configuration.stopsInMinority)
     #expect(configuration.lockGrace == .seconds(2) && configuration.lockMemoryLimit == 65_536)
     #expect(configuration.inboundStreamLimit == 64)
     #expect(configuration.outboundStreamLimit == 8)

@@ -26,10 +26,11 @@ extension PageFiles {
       write($("sameAs"), "Run this in Grapevine's folder."
         + (status.encrypted ? " The new node also needs the cluster's encryption key." : ""));
     }
-    function showWarnings({ isInMinority, majorities = [], problems = [] }) {
+    function showWarnings({ connectivity, isInMinority, majorities = [], problems = [] }) {
       const lines = isInMinority
         ? ["This node is in a minority: most members don't answer, so it waits to take locks."]
         : [];
+      if (connectivity === "searching") lines.push("This node still looks for its cluster.");
       lines.push(...problems.map(({ kind, name, problem }) => `${kind} ${name}: ${problem}`));
       for (const majority of majorities) {
         const { ring, election, state, majorityOf, votes, needed, mistakes, warnings } = majority;

@@ -1,0 +1,127 @@
+/// Decides when a node with seeds has found its cluster, or may found one.
+///
+/// It has found the cluster when a live member's hello shows no ``Isolation``. It may found one if
+/// it is among its seeds, has tried the others, and is refused by none.
+struct SeedSearch: Sendable {
+  enum Phase: Sendable {
+    case withoutSeeds, searching, joined, founded
+  }
+
+  private(set) var phase: Phase = .withoutSeeds
+  private(set) var dueAt: Instant = .never
+  /// The addresses of the seeds, and whether all names have resolved; nil before the first look-up.
+  private var seeds: (endpoints: [Endpoint], isComplete: Bool)?
+  /// The outcome of the last join of each address.
+  private var outcomes: [Endpoint: JoinOutcome] = [:]
+  /// What the last peers have said about themselves, oldest first.
+  private var hellos: [(peer: MemberKey, isolation: Isolation?)] = []
+  private var nextPingAt: Instant = .zero
+
+  private static var helloLimit: Int { 16 }
+  /// The most intervals between two pings, if the node's work waits for them and if it doesn't.
+  private static var pingGapLimit: (stopped: Int, working: Int) { (4, 120) }
+
+  var isActive: Bool { phase == .searching }
+
+  mutating func begin() { if phase == .withoutSeeds { phase = .searching } }
+
+  mutating func scheduleReview(at now: Instant) { if isActive { dueAt = now } }
+
+  mutating func setSeeds(_ endpoints: [Endpoint], isComplete: Bool, now: Instant) {
+    guard isActive else { return }
+    let listed = Set(endpoints)
+    outcomes = outcomes.filter { listed.contains($0.key) }
+    (seeds, dueAt) = ((endpoints, isComplete), now)
+  }
+
+  mutating func record(_ outcome: JoinOutcome, of seed: Endpoint, now: Instant) {
+    // A cancelled attempt doesn't take back a refusal.
+    guard isActive, outcome != .failed(.closed) || outcomes[seed] == nil else { return }
+    (outcomes[seed], dueAt) = (outcome, now)
+  }
+
+  mutating func recordHello(_ section: Section, now: Instant) {
+    guard isActive else { return }
+    let isolation: Isolation? =
+      if case .isolation(let value) = section.signal { value } else { nil }
+    hellos = hellos.filter { $0.peer != section.key }.suffix(Self.helloLimit - 1)
+    hellos.append((section.key, isolation))
+    dueAt = now
+  }
+
+  /// Returns why the node may not found a cluster; nil if it may, or doesn't search.
+  func obstacle(_ node: LocalNode) -> SearchObstacle? {
+    guard isActive else { return nil }
+    guard let (endpoints, isComplete) = seeds else { return .untried }
+    let live = (0..<node.members.count).filter { node.members.isLive($0) }
+    let known = Set(live.map(node.members.endpoint(inSlot:)))
+    let others = endpoints.filter { !known.contains($0) }.map { outcomes[$0] }
+    if others.contains(where: { $0?.isRefusal == true }) { return .refused }
+    if isolations(node).contains(.blocked) { return .blockedPeer }
+    if others.contains(nil) { return .untried }
+    guard isComplete else { return .unresolved }
+    return endpoints.contains(node.endpoint) || others.contains(.isSelf) ? nil : .unlisted
+  }
+
+  /// Returns what this node says about itself in a hello.
+  func isolation(_ node: LocalNode) -> Isolation? {
+    guard isActive else { return nil }
+    return switch obstacle(node) {
+    case .refused: .blocked
+    case .unresolved, .unlisted: node.configuration.stopsInMinority ? .searching : .unopposed
+    case .blockedPeer, .untried, nil: .searching
+    }
+  }
+
+  /// Ends the search if it can, and otherwise asks a peer whether its own search has ended.
+  mutating func advance(_ node: inout LocalNode) {
+    dueAt = .never
+    guard node.phase == .active else { return }
+    let peers = isolations(node)
+    if peers.contains(nil) {
+      end(.joined)
+    } else if obstacle(node) == nil
+      // Nodes may list only each other as seeds.
+      || !peers.isEmpty && (peers + [isolation(node)]).allSatisfy({ $0 == .unopposed })
+    {
+      end(.founded)
+    } else if node.livePeerCount > 0 {
+      if node.clock >= nextPingAt { ping(&node) }
+      dueAt = nextPingAt
+    }
+  }
+
+  private mutating func end(_ result: Phase) {
+    (phase, seeds, outcomes, hellos) = (result, nil, [:], [])
+  }
+
+  private func isolations(_ node: LocalNode) -> [Isolation?] {
+    hellos.filter { node.members.isLive($0.peer) }.map(\.isolation)
+  }
+
+  /// Exchanges hellos with a random peer, or with the one whose last hello is the oldest.
+  private mutating func ping(_ node: inout LocalNode) {
+    let limit =
+      node.configuration.stopsInMinority ? Self.pingGapLimit.stopped : Self.pingGapLimit.working
+    let gap = min(node.clock.since(node.startedAt).eighth, limit * node.interval)
+    nextPingAt = node.clock.advanced(by: max(gap, node.interval.half))
+    let oldest = hellos.first { node.members.isLive($0.peer) }.flatMap {
+      node.members.slot(of: $0.peer)
+    }
+    guard node.streams.outboundCount < node.configuration.joinStreamLimit,
+      let slot = (node.random.chance(1, outOf: 2) ? oldest : nil) ?? node.anyLiveMember()
+    else { return }
+    let deadline = node.clock.advanced(by: 2 * node.responseTimeout)
+    _ = node.open(.ping, to: slot, for: .announcement, deadline: deadline)
+  }
+}
+
+extension JoinOutcome {
+  fileprivate var isRefusal: Bool {
+    switch self {
+    case .joined, .isSelf: false
+    case .failed(let failure): !failure.isNoResponse
+    case .full: true
+    }
+  }
+}

@@ -1,0 +1,92 @@
+import GrapevineCore
+import GrapevineSimulation
+import TestSupport
+import Testing
+
+/// Nodes with seeds look for their cluster.
+@Suite(.computing) struct SearchTests {
+  private let simulation: Simulation = Simulation(seed: 1, checking: .limits)
+
+  /// Starts a node for each list of seeds, and joins them; the nodes in `foreign` refuse the rest.
+  private func start(_ seeds: [[Int]], stops: Bool = true, foreign: [Int] = [], dead: [Int] = [])
+    throws
+  {
+    for node in seeds.indices {
+      var configuration = GossipConfiguration()
+      (configuration.stopsInMinority, configuration.label) = (stops, "\(foreign.contains(node))")
+      simulation.add(name: "node-\(node)", configuration: configuration)
+      if !seeds[node].isEmpty { simulation.mutate(node) { $0.beginSearch(now: $1) } }
+    }
+    for node in dead { simulation.crash(node) }
+    for node in seeds.indices where !dead.contains(node) { lookUp(seeds[node], at: node) }
+    try simulation.run(for: .seconds(5))
+  }
+
+  private func lookUp(_ seeds: [Int], at node: Int, isComplete: Bool = true) {
+    let endpoints = seeds.map(simulation.endpoint(of:))
+    simulation.mutate(node) { $0.setSeeds(endpoints, isComplete: isComplete, now: $1) }
+    for seed in seeds { simulation.join(node, to: seed) }
+  }
+
+  private var obstacles: [SearchObstacle?] {
+    simulation.liveNodes.map { node in
+      simulation.read(node) { engine, now in
+        #expect((engine.connectivity(now: now) == .searching) == (engine.searchObstacle != nil))
+        return engine.searchObstacle
+      }
+    }
+  }
+
+  @Test func `only a seed founds a cluster, once it has tried the others`() throws {
+    try start([[0, 3], [0], [3], []], dead: [3])
+    #expect(obstacles == [.untried, .unlisted, .untried])
+    try simulation.run(for: .seconds(40))
+    #expect(obstacles == [nil, nil, .unlisted])
+    #expect((0..<3).filter { simulation.read($0) { $0.canAcquireLocks(now: $1) } } == [0, 1])
+    lookUp([2], at: 2, isComplete: false)
+    try simulation.run(for: .seconds(5))
+    #expect(obstacles == [nil, nil, .unresolved])
+  }
+
+  @Test(arguments: [true, false])
+  func `a refusal outweighs the other members of the refused host`(stops: Bool) throws {
+    try start([[], [0, 1], [0, 1], [1], [0, 1]], stops: stops, foreign: [1, 2, 3])
+    #expect(obstacles == [nil, .refused, .refused, .blockedPeer, nil])
+  }
+
+  @Test(arguments: [true, false])
+  func `nodes that list only each other form a cluster by default`(stops: Bool) throws {
+    try start([[1], [0]], stops: stops)
+    #expect(obstacles == (stops ? [.unlisted, .unlisted] : [nil, nil]))
+  }
+
+  @Test func `a visitor without the setting ends no search`() throws {
+    try start([[1], [0]])
+    simulation.mutate(simulation.add(name: "visitor")) { $0.beginSearch(now: $1) }
+    lookUp([0], at: 2)
+    try simulation.run(for: .seconds(10))
+    #expect(obstacles == [.unlisted, .unlisted, .unlisted])
+  }
+
+  @Test func `a seed that restarts in a minority founds no cluster`() throws {
+    try start([[], [0], [0], [0], [0]])
+    for node in 2...4 { simulation.crash(node) }
+    try simulation.run(for: .seconds(20))
+    simulation.crash(0, .process)
+    simulation.restart(0, generation: 2)
+    simulation.mutate(0) { $0.beginSearch(now: $1) }
+    lookUp([0, 1], at: 0)
+    try simulation.run(for: .seconds(40))
+    #expect(obstacles == [.blockedPeer, nil])
+  }
+
+  @Test(arguments: [true, false])
+  func `a node without locks knows that it is in a minority`(stops: Bool) throws {
+    try start([[], [0], [0]], stops: stops)
+    for node in 1...2 { simulation.crash(node) }
+    try simulation.run(for: .seconds(10))
+    #expect(simulation.read(0) { $0.connectivity(now: $1) } == .minority)
+    try simulation.run(for: .seconds(40))
+    #expect(simulation.read(0) { $0.connectivity(now: $1) } == (stops ? .minority : .connected))
+  }
+}
