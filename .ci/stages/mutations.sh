@@ -94,6 +94,10 @@ work() {
   done
 }
 
+(
+  promises[lock-ignores-minority]=stop
+  trials_notice lock-ignores-minority 100 simulate-locks --islands
+)
 workers=()
 for _ in $(seq "$(nproc)"); do
   work &

@@ -15,11 +15,13 @@ evaluated compare-detection --runs 2
 same_twice locks --runs 5
 same_twice simulate-locks --runs 25
 same_twice simulate-locks --majority --runs 25
+same_twice simulate-locks --islands --runs 25
 same_twice simulate-messages --runs 15
 same_twice compare losses --nodes 16 --runs 10
 same_twice survey --nodes 16 --runs 10
 evaluated survey --nodes 48 --runs 100
 same_twice survey --bad-days --nodes 16 --runs 30
 same_twice survey-services --runs 40
+for seed in 20270260 20270334; do evaluated survey-services --runs 1 --seed $seed; done
 same_twice zones --nodes 24
 evaluated shard

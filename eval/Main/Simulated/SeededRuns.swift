@@ -42,7 +42,8 @@ extension Options {
   func command(repeating seed: UInt64) -> String {
     let program = Simulate.command(withMutations: mutation != nil)
     let fault = mutation.map { " --fault \($0.rawValue)" } ?? ""
-    let mode = usesMajority ? " --majority" : drawsBadDays ? " --bad-days" : ""
+    let mode =
+      drawsIslands ? " --islands" : usesMajority ? " --majority" : drawsBadDays ? " --bad-days" : ""
     return "\(program) \(scenario.rawValue)\(mode) --runs 1 --seed \(seed)\(fault)"
   }
 }

@@ -10,17 +10,21 @@ enum SimulateLocks {
     let options = measurement.options
     let trace = options.printsTrace ? Trace { StandardOutput.write(lines: [$0]) } : nil
     let runs = try SeededRuns(measurement) {
-      try HandOverTrial(seed: $0, usesMajority: options.usesMajority, trace: trace).run()
+      guard options.drawsIslands else {
+        return try HandOverTrial(seed: $0, usesMajority: options.usesMajority, trace: trace).run()
+      }
+      _ = try IslandTrial(seed: $0, stopsInMinority: false, trace: trace).run()
+      return try IslandTrial(seed: $0, stopsInMinority: true, trace: trace).run()
     }
     let reports = runs.reports
     var outcome = runs.outcome(summing: [
       "episodes": \.episodes, "splits": \.splits, "starts": \.starts, "losses": \.losses,
       "overruns": \.overruns,
     ])
-    outcome.add([
-      "longest_gap_ms": (reports.map(\.longestGap).max() ?? .zero).milliseconds,
-      "fingerprint": Simulate.hex(reports.reduce(0) { $0 &+ $1.fingerprint }),
-    ])
+    if !options.drawsIslands {
+      outcome.add(["longest_gap_ms": (reports.map(\.longestGap).max() ?? .zero).milliseconds])
+    }
+    outcome.add(["fingerprint": Simulate.hex(reports.reduce(0) { $0 &+ $1.fingerprint })])
     outcome.lines = TextTable.lines(outcome.figures.map { [$0.name, $0.value.line] })
     return outcome
   }

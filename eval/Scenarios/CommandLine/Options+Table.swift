@@ -274,6 +274,8 @@ extension Options {
       .only(for: [.simulate, .simulateLocks, .surveyServices]),
     Row("--majority", "Runs rings with majority locks, which no partition excuses.")
       .flag(\.usesMajority).only(for: [.simulateLocks]),
+    Row("--islands", "Runs elections behind a slow DNS instead, with and without stopsInMinority.")
+      .flag(\.drawsIslands).only(for: [.simulateLocks]),
     Row("--bad-days", "Puts up to a third of the members in trouble, or breaks a link of zones.")
       .flag(\.drawsBadDays).only(for: [.survey]),
   ]

@@ -52,6 +52,7 @@ package struct Options: Sendable, Equatable {
   package var givenJobs: Int?
   package var printsTrace = false
   package var usesMajority: Bool = false
+  package var drawsIslands: Bool = false
   package var drawsBadDays: Bool = false
   package var keepsGoing = false
   package var mutation: Mutation?

@@ -40,7 +40,8 @@ extension Evaluation {
     case .surveyServices: return ["1 to \(options.nodes) servers", "simulated", extent, seed]
     case .simulateLocks:
       let workers = options.usesMajority ? "majorities of 2 to 5" : "2 to \(options.nodes) workers"
-      return [workers, "simulated", "loss up to 20 %", extent, seed]
+      let group = options.drawsIslands ? "hosts with 1 to 3 members" : workers
+      return [group, "simulated", "loss up to 20 %", extent, seed]
     case .compareDetection:
       let sizes = options.givenNodes == nil ? "up to \(nodes)" : nodes
       return [sizes, "a model with rounds", interval, extent, seed]

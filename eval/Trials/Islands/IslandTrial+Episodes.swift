@@ -1,0 +1,123 @@
+import GrapevineCore
+import GrapevineSimulation
+
+// What happens to the hosts, and what must hold afterward.
+extension IslandTrial {
+  /// How long a minority may take to notice; a single observer's suspicion alone takes 10 s.
+  private static var stopLimit: Duration { .seconds(30) }
+  /// How long hosts may take to agree on a leader, with the DNS cache and the minority wait.
+  private static var settlingLimit: Duration { .seconds(90) }
+
+  func startCold() throws(Violation) {
+    let (spread, memberLimit) = ([1, 2_000, 10_000][random.index(3)], 1 + random.index(3))
+    for _ in 0...random.index(5) {
+      addHost(memberCount: 1 + random.index(memberLimit))
+      try run(for: .milliseconds(random.index(spread)))
+    }
+    try settle(hosts, after: "a cold start")
+  }
+
+  func runEpisode() throws(Violation) {
+    report.episodes += 1
+    var (most, few): ([SimulatedHost], [SimulatedHost]) = (hosts, [])
+    random.shuffle(&most)
+    while 2 * (few + [most[0]]).flatMap(\.nodes).count < hosts.flatMap(\.nodes).count,
+      few.isEmpty || random.chance(1, outOf: 2)
+    {
+      few.append(most.removeFirst())
+    }
+    switch random.index(few.isEmpty ? 2 : 5) {
+    case 0: try rollOut()
+    case 1: try startWithoutDNS()
+    case 2: try replaceDead(most, survivors: few)
+    default: try cut(few, from: most)
+    }
+    try settle(hosts, after: "the end of an episode")
+  }
+
+  func scaleDown() throws(Violation) {
+    let last = hosts[random.index(hosts.count)]
+    try stop(hosts.filter { $0 !== last })
+    try run(for: Self.stopLimit)
+    try settle([last], after: "a scale-down")
+  }
+
+  private func rollOut() throws(Violation) {
+    for old in hosts {
+      let new = addHost(memberCount: old.nodes.count)
+      try wait("a new host isn't ready") { states(of: [new]).allSatisfy { $0 == .connected } }
+      try stop([old])
+    }
+  }
+
+  private func startWithoutDNS() throws(Violation) {
+    isDNSDown = true
+    try checkIsland([addHost(memberCount: 1 + random.index(2))], is: .searching)
+    isDNSDown = false
+  }
+
+  private func replaceDead(_ dead: [SimulatedHost], survivors: [SimulatedHost]) throws(Violation) {
+    for node in dead.flatMap(\.nodes) { crash(node) }
+    try checkIsland(survivors, is: .minority)
+    for host in dead { addHost(memberCount: host.nodes.count) }
+  }
+
+  private func cut(_ few: [SimulatedHost], from most: [SimulatedHost]) throws(Violation) {
+    report.splits += 1
+    allowsTwoLeaders = few.flatMap(\.nodes).contains(where: leaders.contains)
+    simulation.isolate(few.flatMap(\.nodes))
+    try checkIsland(few, is: .minority)
+    try settle(most, after: "a cut")
+    allowsTwoLeaders = false
+    simulation.healAll()
+  }
+
+  private func stop(_ group: [SimulatedHost]) throws(Violation) {
+    for node in group.flatMap(\.nodes) {
+      if let worker = workers.first(where: { $0.node == node }) {
+        worker.changeRole { try $0.beginLeaving(now: $1) }
+      } else {
+        leave(node)
+      }
+    }
+    try wait("a host doesn't stop") { !group.contains(where: \.isRunning) }
+  }
+
+  private func checkIsland(_ island: [SimulatedHost], is state: Connectivity) throws(Violation) {
+    let nodes = island.flatMap(\.nodes)
+    // The second look can come after the minority wait, and after the lost members have expired.
+    for time in [Self.stopLimit, .seconds(random.index(60))] {
+      try run(for: time)
+      if !stopsInMinority {
+        try wait("the island \(nodes) has no leader") { nodes.count(where: leaders.contains) == 1 }
+      } else if nodes.contains(where: leaders.contains)
+        || states(of: island).contains(where: { $0 != state })
+      {
+        throw violation(.stop, "the island \(nodes) is \(states(of: island).map(\.rawValue))")
+      }
+    }
+  }
+
+  private func settle(_ group: [SimulatedHost], after event: String) throws(Violation) {
+    let nodes = group.flatMap(\.nodes)
+    try wait("the nodes \(nodes) don't agree after \(event)") {
+      nodes.count(where: leaders.contains) == 1 && states(of: group).allSatisfy { $0 == .connected }
+        && nodes.allSatisfy {
+          simulation.read($0) { engine, _ in engine.liveMemberCount } == nodes.count
+        }
+    }
+    try run(for: .seconds(5))
+  }
+
+  private func states(of group: [SimulatedHost]) -> [Connectivity] {
+    group.flatMap(\.nodes).map { simulation.read($0) { $0.connectivity(now: $1) } }
+  }
+
+  private func wait(_ failure: String, until isDone: () -> Bool) throws(Violation) {
+    let deadline = simulation.now + Self.settlingLimit
+    while !isDone() {
+      guard simulation.now < deadline else { throw violation(.progress, failure) }
+      try run(for: .milliseconds(500))
+    }
+  }
+}

@@ -1,0 +1,132 @@
+package import GrapevineSimulation
+import GrapevineCore
+import GrapevineHandOver
+import GrapevineSharding
+
+/// A seeded simulation of an election among hosts that find each other through a slow DNS.
+///
+/// The last member of each host is a candidate from its start. The hosts start cold, go through
+/// random episodes, and scale down to one.
+package final class IslandTrial {
+  enum Guarantee: String {
+    case exclusion = "with stopsInMinority, only a fresh cut gives a second leader"
+    case stop = "with stopsInMinority, an island has no leader and isn't ready"
+    case progress = "any other group of hosts gets one leader"
+  }
+
+  let simulation: Simulation
+  let rules: RingRules
+  let ringKeys: [RingKey] = [RingKey("leader", prefix: "trial")]
+  let stopsInMinority: Bool
+  var random: Xoshiro256
+  var report: HandOverTrial.Report = HandOverTrial.Report()
+  var isDNSDown: Bool = false
+  var allowsTwoLeaders: Bool = false
+  private(set) var workers: [SimulatedWorker] = []
+  private var allHosts: [SimulatedHost] = []
+  private let cacheTime: Duration
+
+  package init(seed: UInt64, stopsInMinority: Bool, trace: Trace? = nil) throws {
+    var random = Xoshiro256(seed: seed ^ 0x4973_6C61_6E64)
+    let conditions = NetworkConditions(latencyLimit: 10_000, lossOdds: (1, 2), &random)
+    simulation = Simulation(seed: seed, conditions: conditions, checking: .limits, trace: trace)
+    (simulation.checksFalsePositives, simulation.checksLocks) = (false, false)
+    simulation.eventLogLimit = 0
+    rules = try RingRules(prefix: "trial", sharing: ["leader"], majorityOf: nil)
+    cacheTime = .seconds([0, 5, 30][random.index(3)])
+    (self.random, self.stopsInMinority) = (random, stopsInMinority)
+  }
+
+  /// Runs the trial, and throws its first violation.
+  package func run() throws(Violation) -> HandOverTrial.Report {
+    simulation.eventHandler = { [unowned self] in handle($0.event, at: $0.node) }
+    defer { simulation.releaseScheduledActions() }
+    try startCold()
+    for _ in 0..<2 { try runEpisode() }
+    try scaleDown()
+    report.fingerprint = simulation.completeFingerprint()
+    return report
+  }
+
+  var hosts: [SimulatedHost] { allHosts.filter(\.isRunning) }
+  var leaders: [Int] { simulation.holders(of: ringKeys[0].lock) }
+
+  @discardableResult
+  func addHost(memberCount: Int) -> SimulatedHost {
+    var configuration = GossipConfiguration()
+    configuration.stopsInMinority = stopsInMinority
+    let host = SimulatedHost(memberCount: memberCount, configuration, in: simulation, &random)
+    let worker = SimulatedWorker(node: host.nodes[memberCount - 1], in: self)
+    allHosts.append(host)
+    workers.append(worker)
+    worker.enterRing()
+    return host
+  }
+
+  func crash(_ node: Int) {
+    simulation.crash(node)
+    workers.first { $0.node == node }?.hasExited = true
+    workers.removeAll(where: \.hasExited)
+    guard let host = allHosts.first(where: { $0.nodes[0] == node }) else { return }
+    host.listing = host.listing.clamped(to: .zero..<simulation.now + Duration.seconds(5))
+  }
+
+  func leave(_ node: Int) {
+    simulation.leave(node)
+    simulation.schedule(at: simulation.now + Duration.seconds(2)) { [unowned self] _ in crash(node)
+    }
+  }
+
+  func run(for duration: Duration) throws(Violation) {
+    let end = simulation.now + duration
+    while simulation.now < end {
+      let listed = allHosts.filter { !isDNSDown && $0.listing.contains(simulation.now) }
+      for host in hosts {
+        host.refreshSeeds(listed: listed.map { $0.nodes[0] }, cacheTime: cacheTime)
+      }
+      try simulation.run(until: min(end, simulation.now + Duration.milliseconds(500)))
+    }
+  }
+
+  func violation(_ guarantee: Guarantee, _ detail: String) -> Violation {
+    Violation(
+      check: "\(guarantee)",
+      reason: guarantee.rawValue,
+      seed: simulation.seed,
+      time: simulation.now,
+      node: leaders.first ?? 0,
+      detail:
+        "\(detail); hosts \(hosts.map(\.nodes)), leaders \(leaders), stopsInMinority \(stopsInMinority)"
+    )
+  }
+
+  private func handle(_ event: EngineEvent, at node: Int) {
+    workers.first { $0.node == node }?.handle(event)
+    for host in allHosts { host.handle(event, at: node) }
+    if case .lockLost = event { report.losses += 1 }
+    guard case .lockGranted = event, stopsInMinority, !allowsTwoLeaders,
+      leaders.contains(where: { $0 != node })
+    else { return }
+    simulation.violation = simulation.violation ?? violation(.exclusion, "node \(node) leads too")
+  }
+}
+
+extension IslandTrial: WorkerHost {
+  var drain: Duration? { .seconds(1) }
+  var givesUpLoads: Bool { true }
+
+  func randomStepTime() -> Duration { .microseconds(20 + random.below(2_000)) }
+
+  func startWork(under ticket: LockTicket, on worker: SimulatedWorker) { report.starts += 1 }
+
+  func cancelWork(under ticket: LockTicket, on worker: SimulatedWorker) {
+    worker.finish(ticket, after: randomStepTime())
+  }
+
+  func observe(_ action: HandOverAction, of worker: SimulatedWorker) {}
+
+  func retire(_ worker: SimulatedWorker) {
+    worker.leaveRing()
+    leave(worker.node)
+  }
+}
