@@ -8,7 +8,7 @@
 declare -A parts=(
   [everything]='.'
   [manual]='.*[.]md$|docs/images/'
-  [examples]='docs/(examples|cart-service|hummingbird-node)/'
+  [examples]='docs/(examples|cart-service|hummingbird-node|kubernetes)/'
   [library]='Sources/(CGrapevineLinux|Grapevine(Core|Foundation|HandOver|Hashing|Requests|Sharding|Simulation|Testing|Transport)?)/'
   [integrations]='Sources/Grapevine(Encryption|Etcd|GRPC|ServiceLifecycle|SwiftLog|SwiftMetrics|Tracing)/'
   [command]='Sources/(CGrapevineChild|Grapevine(Command|CommandLine|Encryption|Main))/'

@@ -46,3 +46,17 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       - run: .ci/run ${{ matrix.stages }}
+
+  # kind needs the runner's Docker, so this job uses the runner's own Swift.
+  kubernetes:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    env:
+      stages: kubernetes
+      KUBECTL: kubectl --context kind-kind
+      LOAD_IMAGE: kind load image-archive
+    steps:
+      - uses: actions/checkout@v4
+      - run: sudo apt-get update && sudo apt-get install -y busybox-static
+      - run: kind create cluster --wait 5m
+      - run: .ci/run ${{ env.stages }}

@@ -17,6 +17,7 @@ let programs = [
   "FirstProgram": "first-program.swift",
   "LeaderElection": "leader-election.swift",
   "MemberWatcher": "member-watcher.swift",
+  "Pod": "pod.swift",
   "Presence": "presence.swift",
   "RollingCommand": "rolling-command.swift",
   "ServiceRegistry": "service-registry.swift",

@@ -18,8 +18,11 @@ import Testing
   }
 
   /// Starts a node at `place` that resolves every host name to `places`.
-  private func makeNode(at place: Endpoint, findingAll places: [Endpoint]) throws -> Node {
+  private func makeNode(at place: Endpoint, findingAll places: [Endpoint], label: String? = nil)
+    throws -> Node
+  {
     var configuration = Node.Configuration()
+    configuration.gossip.label = label
     configuration.logSink = nil
     configuration.bind = place.description
     configuration.name = "node-\(place.port)"
@@ -68,6 +71,23 @@ import Testing
     }
     // On a busy machine, the timeout may expire before the connection is refused.
     #expect(failures.count == 1 && failures.allSatisfy { $0.reason.isNoResponse })
+  }
+
+  @Test func `two nodes that a seed refuses don't vouch for each other`() async throws {
+    let places = makePlaces(on: 231) + [makePlaces(on: 232)[0]]
+    let nodes = try places.map {
+      try makeNode(at: $0, findingAll: places, label: $0 == places[2] ? "new" : "old")
+    }
+    defer { for node in nodes { node.close() } }
+    for node in nodes.prefix(2) { node.addSeeds(["pods.test"]) }
+    while nodes.prefix(2).contains(where: { $0.searchObstacle != .refused }) {
+      for node in nodes.prefix(2) { _ = try await node.tryToJoin(["pods.test"]) }
+    }
+    let outcome = await makeJoining(nodes[0], limit: .seconds(1)).run()
+    guard case .failed = outcome, nodes[0].liveMemberCount == 2 else {
+      Issue.record("it is \(outcome)")
+      return
+    }
   }
 
   @Test func `a node doesn't wait if the host name resolves only to itself`() async throws {

@@ -72,7 +72,7 @@ extension Joiner {
     let failures = attempts.filter(\.joined.isEmpty).flatMap(\.failures)
     if mayGoOn == nil, hasLivePeer { mayGoOn = await isAccepted(by: deadline) }
     if let mayGoOn {
-      guard mayGoOn else { return hasEnded ? .ended : .failed(failures) }
+      guard mayGoOn else { return hasEnded ? .ended : .failed(attempts.flatMap(\.failures)) }
       if !failures.isEmpty { report(.unreached(failures)) }
       return .connected
     }

@@ -1,0 +1,54 @@
+# Three pods of docs/examples/pod.swift, which you can scale freely.
+apiVersion: v1
+kind: Service
+metadata:
+  name: web-gossip
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app: web }
+  ports:
+    - { name: udp-gossip, port: 7000, protocol: UDP }
+    - { name: tcp-gossip, port: 7000, protocol: TCP }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: web
+spec:
+  maxUnavailable: 1
+  selector: { matchLabels: { app: web } }
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: web
+spec:
+  replicas: 3
+  selector: { matchLabels: { app: web } }
+  template:
+    metadata: { labels: { app: web } }
+    spec:
+      terminationGracePeriodSeconds: 30
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: { matchLabels: { app: web } }
+      containers:
+        - name: web
+          image: registry.example/web:1
+          env:
+            - name: POD_NAME
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - name: POD_NAMESPACE
+              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            - name: POD_IP
+              valueFrom: { fieldRef: { fieldPath: status.podIP } }
+          readinessProbe:
+            httpGet: { path: /ready, port: 7000 }
+            periodSeconds: 2
+          livenessProbe:
+            httpGet: { path: /live, port: 7000 }
+          resources:
+            requests: { cpu: 50m, memory: 64Mi }
