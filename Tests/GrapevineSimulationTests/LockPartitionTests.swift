@@ -112,7 +112,7 @@ private struct Ring {
     for name in names {
       ring.simulation.join(ring.simulation.add(name: name, generation: 2_000), to: 0)
     }
-    try ring.run(10)
+    try ring.claim(at: 0, for: 10)
     #expect(ring.holders == (goesOn ? [0] : []))
   }
 

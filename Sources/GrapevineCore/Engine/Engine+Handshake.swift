@@ -113,6 +113,9 @@ extension Engine {
       return isNameCheck
         ? refuse(id, [RefusalCode.closing.rawValue]) : refuseName(id, node.slot, hasAnswered: true)
     }
+    if !isNameCheck, names.predecessor == MemberKey(competitor) {
+      return refuse(id, [RefusalCode.closing.rawValue])
+    }
     if isNameCheck, node.phase == .active, shouldYield(to: competitor, at: claim.endpoint) {
       refuse(id, [RefusalCode.closing.rawValue])
       yieldName(to: competitor, at: claim.endpoint)
@@ -267,7 +270,7 @@ extension Engine {
       let name = String(decoding: copy(bytes, identity.name), as: UTF8.self)
       guard name.hasSameBytes(as: node.id.name) else { throw .malformed }
       let state = reader.isAtEnd ? nil : NameHolder(rawValue: try reader.byte(bytes))
-      guard state != .leaving else { return waitForName(session) }
+      guard state != .leaving else { return waitForName(of: section.key, session) }
       handleNameHeld(
         MemberID(name: name, generation: identity.generation),
         claim,
@@ -278,7 +281,8 @@ extension Engine {
   }
 
   /// Retries a join until a leaving predecessor has given up this node's name.
-  private mutating func waitForName(_ session: StreamSession) {
+  private mutating func waitForName(of holder: MemberKey, _ session: StreamSession) {
+    names.predecessor = holder
     guard let index = joins.index(of: session.owner.joinTicket) else {
       return fail(session.id, .busy, .finish)
     }
@@ -298,7 +302,7 @@ extension Engine {
     _ session: StreamSession,
     hasAnswered: Bool
   ) {
-    guard session.purpose == .sync, node.phase == .active else {
+    guard session.purpose == .sync, node.phase == .active, !node.isLeaving(node.slot) else {
       return fail(session.id, .closed, .finish)
     }
     node.streams.close(session.id, .finish)

@@ -8,17 +8,19 @@ import Testing
   private let simulation: Simulation = Simulation(seed: 1, checking: .limits)
 
   /// Starts a node for each list of seeds, and joins them; the nodes in `foreign` refuse the rest.
-  private func start(_ seeds: [[Int]], stops: Bool = true, foreign: [Int] = [], dead: [Int] = [])
+  private func start(_ seeds: [[Int]], stops: Bool = true, foreign: [Int] = [], silent: [Int] = [])
     throws
   {
     for node in seeds.indices {
       var configuration = GossipConfiguration()
-      (configuration.stopsInMinority, configuration.label) = (stops, "\(foreign.contains(node))")
+      (configuration.stopsInMinority, configuration.label) = (
+        stops, foreign.contains(node) ? "other" : nil
+      )
       simulation.add(name: "node-\(node)", configuration: configuration)
       if !seeds[node].isEmpty { simulation.mutate(node) { $0.beginSearch(now: $1) } }
     }
-    for node in dead { simulation.crash(node) }
-    for node in seeds.indices where !dead.contains(node) { lookUp(seeds[node], at: node) }
+    for node in silent { simulation.pause(node) }
+    for node in seeds.indices where !silent.contains(node) { lookUp(seeds[node], at: node) }
     try simulation.run(for: .seconds(5))
   }
 
@@ -29,7 +31,7 @@ import Testing
   }
 
   private var obstacles: [SearchObstacle?] {
-    simulation.liveNodes.map { node in
+    simulation.liveNodes.filter { simulation.state(of: $0) == .running }.map { node in
       simulation.read(node) { engine, now in
         #expect((engine.connectivity(now: now) == .searching) == (engine.searchObstacle != nil))
         return engine.searchObstacle
@@ -38,7 +40,7 @@ import Testing
   }
 
   @Test func `only a seed founds a cluster, once it has tried the others`() throws {
-    try start([[0, 3], [0], [3], []], dead: [3])
+    try start([[0, 3], [0], [3], []], silent: [3])
     #expect(obstacles == [.untried, .unlisted, .untried])
     try simulation.run(for: .seconds(40))
     #expect(obstacles == [nil, nil, .unlisted])

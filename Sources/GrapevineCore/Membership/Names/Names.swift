@@ -13,6 +13,8 @@ struct Names: Sendable {
 
   /// The running check of whether another process with this node's name is alive.
   private(set) var check: NameCheck?
+  /// The leaving process for whose name this node waits.
+  var predecessor: MemberKey?
   private var acceptance = Acceptance.none
   /// How often this node has raised its generation.
   ///
