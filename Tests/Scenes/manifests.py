@@ -34,9 +34,11 @@ def roll_out(work, count):
 
 
 def roll_out_without_dns(work):
-    """The new pods ask their own loopback for names, where nothing listens."""
+    """Without the service, its name stops resolving once the cache has expired."""
+    work.run("delete", "service", "--all")
+    time.sleep(35)
     old, end = set(work.pods), time.monotonic() + 40
-    work.patch({"spec": {"dnsPolicy": "None", "dnsConfig": {"nameservers": ["127.0.0.1"]}}})
+    work.run("rollout", "restart", work.name)
     work.wait("a new pod", lambda: time.monotonic() > end and any(
         pod not in old and "doesn't resolve" in text for _, pod, text in work.lines() if pod in work.pods))
     assert [is_ready for pod, is_ready in work.pods.items() if pod not in old] == [False], work.pods

@@ -55,9 +55,6 @@ class Workload:
     def close(self):
         self.cluster.run("delete", "namespace", self.namespace, "--wait=false")
 
-    def patch(self, template):
-        self.run("patch", self.name, "-p", json.dumps({"spec": {"template": template}}))
-
     def refresh(self):
         """Finds out which pods exist and which of them are ready, and follows new logs."""
         self.pods = {}
