@@ -31,7 +31,7 @@ struct ValueListTests {
     "vvvvvvv:1234567 vvvssss:1234567 vvseeee:124567 vleeeee:14567",
     "vvsss:12345 vdeee:1345", "vvs:12", "vddd:1 ssss:1 eeee:1 eeee:1 eeee:1",
     "vh:1 sh:1 sp:12 sp:12 ep:2", "vh:1 vp:12 sp:2", "vp:12 sp:12 ep:12 ep:12",
-    "vvp:123 ssp:123 ssh:12 ssp:123 eep:123 eep:123",
+    "vvh:12 ssh:12 ssp:123 eep:123 eep:123", "vp:12 sp:12 sh:1 sp:12 ep:12 ep:12",
   ])
   func `a list keeps the values that are expected back`(story: String) {
     let steps = story.split(separator: " ").map {

@@ -28,8 +28,6 @@ struct ValueList {
     let line: String
     /// When the item goes; nil while its member has the value.
     var keptUntil: Instant?
-    /// When the list got this value.
-    var addedAt: Instant = .never
     var missingSince: Instant = .never
   }
 
@@ -42,6 +40,8 @@ struct ValueList {
   private var silent: [NameKey: Sample] = [:]
   /// The members that were silent at such a roll call, and outnumber the rest.
   private var lost: [NameKey: Sample] = [:]
+  /// Since when each member has been listed; a pause doesn't count while values are kept.
+  private var listedAt: [NameKey: Instant] = [:]
   private var hasNewExit: Bool = false
 
   /// Starts from the members as they are, so the node may already be cut off.
@@ -77,9 +77,7 @@ struct ValueList {
       (silent[sample.key], lost[sample.key]) = (nil, nil)
       guard sample.state == .available else { continue }
       available[sample.key] = sample
-      guard let line = sample.line else { continue }
-      let addedAt = items[sample.key].flatMap { $0.line == line ? $0.addedAt : nil }
-      items[sample.key] = Item(id: sample.id, line: line, addedAt: addedAt ?? .never)
+      if let line = sample.line { items[sample.key] = Item(id: sample.id, line: line) }
     }
   }
 
@@ -94,11 +92,14 @@ struct ValueList {
       item.keptUntil != nil || available[key]?.id != item.id || available[key]?.line != nil
     }
     for (key, item) in items {
-      items[key]?.addedAt = min(item.addedAt, now)
+      listedAt[key] = listedAt[key] ?? now
       if available[key]?.line == nil { items[key]?.missingSince = min(item.missingSince, now) }
     }
     let missing = items.filter { available[$0.key]?.line == nil }
-    let isReplaced = areReplaced(Array(missing.values))
+    listedAt = listedAt.filter {
+      items[$0.key] != nil || !missing.isEmpty && available[$0.key] != nil
+    }
+    let isReplaced = areReplaced(missing)
     let isMost = missing.count { lost[$0.key] == nil } > items.count - missing.count
     let isInDoubt = exchange(&hasNewExit, with: false) && !reachesMost
     for (key, item) in missing {
@@ -112,12 +113,13 @@ struct ValueList {
     }
   }
 
-  /// Returns whether live members have set a new value for each missing one, as a standby does.
+  /// Returns whether a live member has newly set the key for each missing one, as a standby does.
   ///
   /// A standby may notice the failure before this node does.
-  private func areReplaced(_ missing: [Item]) -> Bool {
-    let start = missing.map { max($0.addedAt, $0.missingSince - TimeAmount(Self.grace)) }.max()
-    return items.values.count { $0.addedAt > start ?? .never } >= missing.count
+  private func areReplaced(_ missing: [NameKey: Item]) -> Bool {
+    let start = missing.map { max(listedAt[$0] ?? .zero, $1.missingSince - TimeAmount(Self.grace)) }
+      .max()
+    return items.keys.count { listedAt[$0] ?? .zero > start ?? .never } >= missing.count
   }
 
   /// Returns whether absent members outnumber this node's peers, in all or on other hosts.
