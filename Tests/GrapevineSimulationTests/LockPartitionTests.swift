@@ -100,7 +100,7 @@ private struct Ring {
     #expect(ring.holders == [0])
   }
 
-  @Test(arguments: [(["node-1"], true), (["visitor"], false), (["new-1", "new-2"], true)])
+  @Test(arguments: [(["node-1"], true), (["new-1"], false), (["new-1", "new-2"], true)])
   func `a stopped survivor goes on with a host that returns, or with enough new ones`(
     names: [String],
     goesOn: Bool
@@ -113,6 +113,21 @@ private struct Ring {
       ring.simulation.join(ring.simulation.add(name: name, generation: 2_000), to: 0)
     }
     try ring.claim(at: 0, for: 10)
+    #expect(ring.holders == (goesOn ? [0] : []))
+  }
+
+  @Test(arguments: [([1, 2], false), ([3, 4, 5, 6], true)])
+  func `visitors count neither as answers nor as losses`(dead: [Int], goesOn: Bool) throws {
+    let ring = try Ring([nil, nil, nil]) { $1.stopsInMinority = true }
+    for node in 3...6 {
+      ring.simulation.mutate(ring.simulation.add(name: "node-\(node)")) {
+        $0.becomeVisitor(now: $1)
+      }
+      ring.simulation.join(node, to: 0)
+    }
+    try ring.claim(at: 0, for: 5)
+    for node in dead { ring.simulation.crash(node) }
+    try ring.run(20)
     #expect(ring.holders == (goesOn ? [0] : []))
   }
 

@@ -33,6 +33,7 @@ struct CommandSession: Sendable {
     _ options: CommandOptions,
     logSink: any LogSink = WarningSink { Diagnostics.warn($0.text) },
     job: ChildCommand? = nil,
+    isCandidate: Bool = false,
     _ body: @escaping Body
   ) throws -> CInt {
     let forwarded = job == nil ? [] : [SIGQUIT, SIGPWR, SIGXCPU, SIGVTALRM, SIGIO]
@@ -43,10 +44,11 @@ struct CommandSession: Sendable {
       options.node.joinAddresses = [AddressArgument.withPort(":7000")]
     }
     let node = try options.node.start(keys: keys, logSink: logSink)
+    if !isCandidate { node.becomeVisitor() }
     let session = CommandSession(node: node, options: options)
     defer { session.node.close() }
     return try signals.run(for: job, reload: keys?.reloader(for: node)) {
-      try await session.join(heedsRefusals: job != nil)
+      try await session.join(heedsRefusals: isCandidate)
       return try await body(session)
     } willStop: {
       // Stop voting now, since a replacement may start while `body` is still stopping.

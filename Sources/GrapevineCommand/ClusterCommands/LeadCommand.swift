@@ -36,7 +36,7 @@ struct LeadCommand: Sendable {
     // Ignore Ctrl-Z: it would stop only this process, and the command would keep running without
     // the lock.
     for number in [SIGTSTP, SIGTTIN, SIGTTOU] { signal(number, SIG_IGN) }
-    return try CommandSession.run(options, logSink: log, job: command, campaign)
+    return try CommandSession.run(options, logSink: log, job: command, isCandidate: true, campaign)
   }
 
   private func campaign(_ session: CommandSession) async throws -> CInt {

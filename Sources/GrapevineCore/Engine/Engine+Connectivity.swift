@@ -24,6 +24,11 @@ extension Engine {
     joins.search.setSeeds(endpoints, isComplete: isComplete, now: node.clock)
   }
 
+  /// Announces that nodes which stop in a minority must not count this one.
+  package mutating func becomeVisitor(now: Instant) {
+    _ = try? setReserved(ReservedKeys.visitor, [], now: now)
+  }
+
   mutating func advanceSearch() {
     joins.search.advance(&node)
     guard !joins.search.isActive else { return }

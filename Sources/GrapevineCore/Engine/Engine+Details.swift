@@ -34,7 +34,10 @@ extension Engine {
     }
     guard isLarge, count > limit else { return (count, entries) }
     let reserved =
-      [ReservedKeys.leaving, ReservedKeys.participant, ReservedKeys.sealing, ReservedKeys.zone]
+      [
+        ReservedKeys.leaving, ReservedKeys.participant, ReservedKeys.sealing, ReservedKeys.zone,
+        ReservedKeys.visitor,
+      ]
       + rings.flatMap { [$0.key, $0.changesKey] }
     return (state.liveCount - reserved.count(where: state.has), entries)
   }

@@ -12,6 +12,9 @@ extension Node {
   /// The last failure of each seed, while the node is alone.
   package var seedFailures: [AddressFailure] { seedRefresher.failures }
 
+  /// Keeps this node out of the count that decides who is in a minority.
+  package func becomeVisitor() { runtime.withEngine { $0.becomeVisitor(now: $1) } }
+
   /// Makes addresses seeds, which the caller then joins.
   package func addSeeds(_ addresses: [String]) { seedRefresher.add(addresses, runtime) }
 

@@ -85,6 +85,8 @@ public enum ReservedKeys {
   package static let sealing = "grapevine:sealing"
   /// The key of a member's zone; it counts only as the entry with version 1.
   package static let zone: String = "grapevine:zone"
+  /// The key of a node that runs only for one command.
+  package static let visitor: String = "grapevine:visitor"
   /// The key prefix for a member's announcement in a lock ring; 16 hexadecimal digits follow.
   package static let lockScope = "grapevine:locks:"
   /// The key prefix for the changes since a lock announcement; the ring's 16 digits follow.

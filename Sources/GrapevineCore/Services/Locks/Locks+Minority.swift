@@ -17,14 +17,14 @@ extension Locks {
   mutating func recordLoss(of member: MemberKey, _ node: inout LocalNode) {
     guard let slot = node.members.slot(of: member) else { return }
     // A scale-down may kill members in their drain period.
-    guard !minority.isEndless || !node.isLeaving(slot) else {
+    guard !minority.isEndless || !node.isLeaving(slot) && !node.isVisitor(slot) else {
       return minority.recordEnd(of: member)
     }
     let isRival =
       possibleHolders.mayHoldAny(member)
       || rings.contains { node.usesMajority(member, in: $0.scope) != nil }
     minority.recordLoss(inSlot: slot, isRival: isRival && isInUse, node)
-    let hasLostMost = minority.hasLostMost(liveCount: node.members.liveCount)
+    let hasLostMost = minority.hasLostMost(node)
     if minority.isEndless, hasLostMost || minority.haveLossesDoubled {
       minority.doubt(now: node.clock)
       callRollIfNeeded(&node)
@@ -40,7 +40,7 @@ extension Locks {
       presuming: peers.filter { !sessions[$0].dialect.answersHandshakes },
       overdueAt: node.clock.advanced(by: node.lockSilenceLimit)
     )
-    _ = minority.advance(liveCount: node.members.liveCount, now: node.clock)
+    _ = minority.advance(node)
     for member in peers where minority.isCalling { scheduleHandshake(member, &node) }
     nextDue = min(nextDue, node.clock)
   }
@@ -52,7 +52,7 @@ extension Locks {
   }
 
   mutating func advanceMinorityWait(_ node: inout LocalNode) {
-    if let change = minority.advance(liveCount: node.members.liveCount, now: node.clock) {
+    if let change = minority.advance(node) {
       node.emit(.detail(.minority(change)))
       node.emit(.peerChanged(node.id))
       if minority.isEndless {

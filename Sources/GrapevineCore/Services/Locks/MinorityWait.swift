@@ -78,7 +78,14 @@ package struct MinorityWait: Sendable {
 
   func needsRollCall(now: Instant) -> Bool { rollCall == nil && now < doubtEndsAt }
 
-  func hasLostMost(liveCount: Int) -> Bool { recentLosses.count > liveCount }
+  func hasLostMost(_ node: borrowing LocalNode) -> Bool {
+    recentLosses.count > node.members.liveCount - visitors(node).count
+  }
+
+  /// Returns the live members that don't count.
+  private func visitors(_ node: borrowing LocalNode) -> [MemberKey] {
+    isEndless ? node.liveVisitors : []
+  }
 
   /// Whether another roll call is worth its cost.
   ///
@@ -136,7 +143,7 @@ extension MinorityWait {
       )
       let count = losses.count
       losses.removeAll { $0.name.hasSameBytes(as: name) || $0.endpoint == endpoint }
-      // The temporary node of a command must not tip the balance.
+      // A single new member on this side must not tip the balance.
       if losses.count == count { rollCall?.needsMost = true }
     }
   }
@@ -156,10 +163,13 @@ extension MinorityWait {
 
   mutating func recordAnswer(from member: MemberKey) { rollCall?.answers.insert(member) }
 
-  mutating func advance(liveCount: Int, now: Instant) -> Change? {
+  mutating func advance(_ node: borrowing LocalNode) -> Change? {
+    let now = node.clock
     if reunionEndsAt ?? .never <= now { reunionEndsAt = nil }
     guard let call = rollCall else { return nil }
-    let (answers, members) = (call.answers.count + 1, liveCount + recentLosses.count)
+    let visitors = visitors(node)
+    let answers = call.answers.count + 1 - visitors.count(where: call.answers.contains)
+    let members = node.members.liveCount - visitors.count + recentLosses.count
     if 2 * answers >= members + (call.needsMost ? 1 : 0) {
       (rollCall, doubtEndsAt) = (nil, .zero)
       if answers > 1 { lastPings = (Self.lastPingCount, now.advanced(by: .nanoseconds(1))) }
@@ -187,5 +197,13 @@ extension MinorityWait {
     if let slot = node.members.slot(of: rival.member) { _ = node.pingWithStatus(slot) }
     let delay = max(node.lockRoundLength, node.roundTrip).quarter
     lastPings = (remaining - 1, node.clock.advanced(by: delay))
+  }
+}
+
+extension LocalNode {
+  func isVisitor(_ slot: Int) -> Bool { members.state(slot).has(ReservedKeys.visitor) }
+
+  fileprivate var liveVisitors: [MemberKey] {
+    (0..<members.count).filter { members.isLive($0) && isVisitor($0) }.map(members.key(inSlot:))
   }
 }
