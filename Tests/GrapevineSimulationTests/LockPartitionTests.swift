@@ -131,6 +131,34 @@ private struct Ring {
     #expect(ring.holders == (goesOn ? [0] : []))
   }
 
+  @Test func `visitors that come and go during a cut replace no lost member`() throws {
+    let ring = try Ring([nil, nil, nil]) { $1.stopsInMinority = true }
+    try ring.claim(at: 0)
+    for node in 1...2 {
+      ring.simulation.crash(node)
+      try ring.run(12)
+      let visitor = ring.simulation.add(name: "visitor-\(node)")
+      ring.simulation.join(visitor, to: 0)
+      try ring.run(1)
+      ring.simulation.leave(visitor)
+    }
+    #expect(ring.holders == [])
+  }
+
+  @Test func `a holder that was cut off during a pause doesn't take its lock again`() throws {
+    let ring = try Ring([nil, nil, nil]) { $1.stopsInMinority = true }
+    try ring.claim(at: 0)
+    ring.simulation.pause(0)
+    ring.simulation.isolate([0])
+    try ring.run(45)
+    ring.simulation.resume(0)
+    for _ in 0..<40 {
+      ring.simulation.mutate(0) { $0.endWork(under: Ring.lock, now: $1) }
+      try ring.claim(at: 0, for: 0.25)
+      #expect(ring.holders == [])
+    }
+  }
+
   @Test func `members that vanish while they drain stop nobody`() throws {
     let ring = try Ring([nil, nil, nil]) { $1.stopsInMinority = true }
     for node in 1...2 { _ = try ring.simulation.mutate(node) { try $0.beginLeaving(now: $1) } }

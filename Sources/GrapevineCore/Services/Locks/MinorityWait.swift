@@ -133,7 +133,7 @@ extension MinorityWait {
         $0.isRival && max($0.time.since(time), time.since($0.time)) < spread
       }
       reunionEndsAt = isPartial ? node.clock + node.configuration.lockGrace : nil
-    } else if rollCall == nil, let index = recentLosses.indices.first {
+    } else if !isEndless, rollCall == nil, let index = recentLosses.indices.first {
       // A new member replaces a lost one. Otherwise steady churn would add up to a lost majority.
       losses.remove(at: index)
     } else if isEndless, let slot = node.members.slot(of: member) {
