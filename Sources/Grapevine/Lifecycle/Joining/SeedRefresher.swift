@@ -205,14 +205,14 @@ extension SeedRefresher {
           hasWarned = hasWarned || roundsAlone >= Self.roundsBeforeWarning && warnOfFailingSeeds()
         } else {
           (roundsAlone, hasWarned) = (0, false)
-          state.withLock { $0.failures = [:] }
+          if obstacle == nil { state.withLock { $0.failures = [:] } }
         }
         if lastRound >= warnsAt, let obstacle, obstacle != reported {
           reported = obstacle
           log.write(
             .warning,
             "this node waits until it has found its cluster",
-            ["reason": obstacle.rawValue]
+            ["reason": ([obstacle.rawValue] + failures.map(\.description)).joined(separator: "; ")]
           )
         }
         contactUnknown(reportingTo: isFirst ? firstContact : nil)

@@ -119,7 +119,8 @@ struct SeedSearch: Sendable {
 extension JoinOutcome {
   fileprivate var isRefusal: Bool {
     switch self {
-    case .joined, .isSelf: false
+    // Another kind of server says nothing about the cluster.
+    case .joined, .isSelf, .failed(.notGrapevine): false
     case .failed(let failure): !failure.isNoResponse
     case .full: true
     }
