@@ -55,7 +55,7 @@ private struct Ring {
     ring.simulation.isolate([2])
     try ring.claim(at: 2, for: Double(wait + 1))
     #expect(ring.holders == [0])
-    #expect(ring.simulation.read(2) { $0.report(now: $1).isInMinority } == (wait > 0))
+    #expect(ring.simulation.read(2) { $0.report(now: $1).locks.isInMinority } == (wait > 0))
     try ring.run(6)
     #expect(ring.holders == [0, 2])
   }
@@ -256,7 +256,7 @@ private struct Ring {
       try ring.run(2.2)
       let before = ring.simulation.sum(\.packetBytesOut)
       try ring.run(20)
-      #expect(ring.simulation.read(0) { $0.report(now: $1).heldLockCount } == count)
+      #expect(ring.simulation.read(0) { $0.report(now: $1).locks.heldCount } == count)
       return ring.simulation.sum(\.packetBytesOut) - before
     }
     // Heartbeats have random gaps.

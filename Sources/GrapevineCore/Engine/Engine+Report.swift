@@ -21,10 +21,12 @@ extension Engine {
       members: memberCounts,
       state: stateCounts,
       peers: peers.sorted { $0.id < $1.id },
-      heldLockCount: locks.claims.count { $0.value.isHeld },
-      majorities: majorities(now: now),
       connectivity: connectivity(now: now),
-      isInMinority: now < locks.minority.endsAt,
+      locks: LockReport(
+        heldCount: locks.claims.count { $0.value.isHeld },
+        majorities: majorities(now: now),
+        isInMinority: now < locks.minority.endsAt
+      ),
       stalls: replication.stalls(node).sorted { $0.member < $1.member },
       detections: node.outbox.detections,
       livenessConnectionCount: liveness.outboundCount,

@@ -96,7 +96,8 @@ package final class IslandTrial {
       time: simulation.now,
       node: leaders.first ?? 0,
       detail:
-        "\(detail); hosts \(hosts.map(\.nodes)), leaders \(leaders), stopsInMinority \(stopsInMinority)"
+        "\(detail); hosts \(hosts.map(\.nodes)), leaders \(leaders), "
+        + "stopsInMinority \(stopsInMinority)"
     )
   }
 

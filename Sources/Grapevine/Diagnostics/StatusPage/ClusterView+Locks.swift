@@ -38,8 +38,8 @@ extension ClusterView {
 
   func writeMajorities(to json: inout JSONObject) {
     json.add("connectivity", report.connectivity.rawValue)
-    json.add("isInMinority", report.isInMinority)
-    json.add("majorities", each: report.majorities) { json, status in
+    json.add("isInMinority", report.locks.isInMinority)
+    json.add("majorities", each: report.locks.majorities) { json, status in
       json.add("ring", status.ring)
       json.add("election", Node.election(ofRing: status.ring))
       json.add("state", status.state.rawValue)

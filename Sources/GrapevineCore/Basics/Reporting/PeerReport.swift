@@ -84,13 +84,18 @@ package struct EngineReport: Sendable {
   package var members: MemberCounts
   package var state: StateCounts
   package var peers: [PeerReport]
-  package var heldLockCount: Int
-  package var majorities: [MajorityStatus]
   package var connectivity: Connectivity
-  /// Whether the node takes no locks without a lease, because most members don't answer it.
-  package var isInMinority: Bool
+  package var locks: LockReport
   package var stalls: [ReplicaStall]
   package var detections: DetectionCounts
   package var livenessConnectionCount: Int
   package var metrics: GossipMetrics
+}
+
+/// The part of an ``EngineReport`` about locks.
+package struct LockReport: Sendable {
+  package var heldCount: Int
+  package var majorities: [MajorityStatus]
+  /// Whether the node takes no locks without a lease, because most members don't answer it.
+  package var isInMinority: Bool
 }
