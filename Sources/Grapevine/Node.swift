@@ -107,7 +107,7 @@ public final class Node: Sendable {
     )
     hub.messages.start(runtime: runtime, loop: loop)
     if seedRefresher.hasSeeds || configuration.joinsAtStart {
-      runtime.withEngine { $0.beginSearch(now: $1) }
+      runtime.withEngine { $0.beginSearch(heedsRefusals: configuration.joinsAtStart, now: $1) }
     }
     if journal != nil { runtime.withEngine { engine, _ in engine.enableDetails() } }
     do {

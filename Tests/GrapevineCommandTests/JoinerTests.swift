@@ -22,7 +22,7 @@ import Testing
     throws -> Node
   {
     var configuration = Node.Configuration()
-    configuration.gossip.label = label
+    (configuration.gossip.label, configuration.joinsAtStart) = (label, true)
     configuration.logSink = nil
     configuration.bind = place.description
     configuration.name = "node-\(place.port)"

@@ -10,9 +10,13 @@ extension Engine {
   package var searchObstacle: SearchObstacle? { joins.search.obstacle(node) }
 
   /// Makes the node look for its cluster, unless it has already had a peer or a lock.
-  package mutating func beginSearch(now: Instant) {
+  ///
+  /// A program that `heedsRefusals` doesn't start its work while a seed refuses it.
+  package mutating func beginSearch(heedsRefusals: Bool = false, now: Instant) {
     tick(now)
-    if locks.grace.isNew { joins.search.begin() }
+    if locks.grace.isNew {
+      joins.search.begin(heedsRefusals: heedsRefusals || node.configuration.stopsInMinority)
+    }
     locks.setSearching(joins.search.isActive, &node)
   }
 

@@ -8,7 +8,13 @@ import Testing
   private let simulation: Simulation = Simulation(seed: 1, checking: .limits)
 
   /// Starts a node for each list of seeds, and joins them; the nodes in `foreign` refuse the rest.
-  private func start(_ seeds: [[Int]], stops: Bool = true, foreign: [Int] = [], silent: [Int] = [])
+  private func start(
+    _ seeds: [[Int]],
+    stops: Bool = true,
+    heeds: Bool = true,
+    foreign: [Int] = [],
+    silent: [Int] = []
+  )
     throws
   {
     for node in seeds.indices {
@@ -17,7 +23,9 @@ import Testing
         stops, foreign.contains(node) ? "other" : nil
       )
       simulation.add(name: "node-\(node)", configuration: configuration)
-      if !seeds[node].isEmpty { simulation.mutate(node) { $0.beginSearch(now: $1) } }
+      if !seeds[node].isEmpty {
+        simulation.mutate(node) { $0.beginSearch(heedsRefusals: heeds, now: $1) }
+      }
     }
     for node in silent { simulation.pause(node) }
     for node in seeds.indices where !silent.contains(node) { lookUp(seeds[node], at: node) }
@@ -60,6 +68,11 @@ import Testing
   func `nodes that list only each other form a cluster by default`(stops: Bool) throws {
     try start([[1], [0]], stops: stops)
     #expect(obstacles == (stops ? [.unlisted, .unlisted] : [nil, nil]))
+  }
+
+  @Test func `nodes that work despite a refusal are a cluster`() throws {
+    try start([[], [0, 1, 2], [0, 1, 2]], stops: false, heeds: false, foreign: [0])
+    #expect(obstacles == [nil, nil, nil])
   }
 
   @Test func `a visitor without the setting ends no search`() throws {

@@ -137,7 +137,7 @@ extension Node {
     /// Events that don't fit are dropped, as for ``watcherQueueLimit``.
     public var watcherQueueByteLimit = 67_108_864
 
-    /// Whether the node is about to join, so that it isn't a cluster of its own until then.
+    /// Whether the node is about to join, and its program waits while a seed refuses it.
     package var joinsAtStart: Bool = false
 
     /// The in-memory network to use; nil for the system's.

@@ -15,6 +15,8 @@ struct SeedSearch: Sendable {
   private var outcomes: [Endpoint: JoinOutcome] = [:]
   /// What the last peers have said about themselves, oldest first.
   private var hellos: [(peer: MemberKey, isolation: Isolation?)] = []
+  /// Whether a refusal counts even after the node has met a peer.
+  private var heedsRefusals: Bool = false
   private var nextPingAt: Instant = .zero
 
   private static var helloLimit: Int { 16 }
@@ -23,7 +25,9 @@ struct SeedSearch: Sendable {
 
   var isActive: Bool { phase == .searching }
 
-  mutating func begin() { if phase == .withoutSeeds { phase = .searching } }
+  mutating func begin(heedsRefusals: Bool) {
+    if phase == .withoutSeeds { (phase, self.heedsRefusals) = (.searching, heedsRefusals) }
+  }
 
   mutating func scheduleReview(at now: Instant) { if isActive { dueAt = now } }
 
@@ -56,7 +60,9 @@ struct SeedSearch: Sendable {
     let live = (0..<node.members.count).filter { node.members.isLive($0) }
     let known = Set(live.map(node.members.endpoint(inSlot:)))
     let others = endpoints.filter { !known.contains($0) }.map { outcomes[$0] }
-    if others.contains(where: { $0?.isRefusal == true }) { return .refused }
+    if heedsRefusals || node.livePeerCount == 0, others.contains(where: { $0?.isRefusal == true }) {
+      return .refused
+    }
     if isolations(node).contains(.blocked) { return .blockedPeer }
     if others.contains(nil) { return .untried }
     guard isComplete else { return .unresolved }
