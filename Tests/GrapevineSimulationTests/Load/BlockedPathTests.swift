@@ -50,6 +50,25 @@ import Testing
     #expect(simulation.engine(at: 2).metrics.snapshotsIn == 1)
   }
 
+  @Test func `two halves merge although each answer between them is too large`() throws {
+    let simulation = Simulation(seed: 1, checking: .limits)
+    for node in 0..<6 { simulation.add(name: "host-\(node)") }
+    for node in 1..<6 { simulation.join(node, to: 0) }
+    for link in 0..<9 {
+      simulation.setLink(between: link / 3, and: 3 + link % 3, LinkRule(datagramSizeLimit: 972))
+    }
+    try simulation.run(for: .seconds(5))
+    let partition = simulation.partition([0, 1, 2], from: [3, 4, 5])
+    try simulation.run(for: .seconds(15))
+    let value = String(repeating: "x", count: 100)
+    for node in 0..<6 {
+      try simulation.update(node, (0..<40).map { .set("split-\($0)", to: value) })
+    }
+    try simulation.run(for: .seconds(1))
+    simulation.heal(partition)
+    try simulation.requireConvergence(within: .seconds(20))
+  }
+
   @Test(arguments: [10, 90])
   func `a partition heals on a path that drops large packets`(seconds: Int) throws {
     let simulation = try formed()

@@ -71,7 +71,7 @@ extension AntiEntropy {
     let target = exchanges.update(peer) { exchange -> Endpoint? in
       guard now >= exchange.streamAllowedAt else { return nil }
       defer { exchange.usesSourceAddress.toggle() }
-      exchange.unansweredCount = 0
+      (exchange.unansweredCount, exchange.vainRequests) = (0, nil)
       exchange.introductionCount = 0
       exchange.streamBackoff = min(
         max(exchange.streamBackoff * 2, Download.stallTimeout.quarter),

@@ -52,7 +52,7 @@ extension AntiEntropy {
       // delaying its fetch.
       if heartbeat.isScheduled || !isPeerFarBehind { exchange.awaitAnswer(at: node.clock) }
       // On a full link, lost packets are no reason for a stream.
-      if isPaced { exchange.unansweredCount = 0 }
+      if isPaced { (exchange.unansweredCount, exchange.vainRequests) = (0, nil) }
       return exchange.isStuck(node)
     }
     guard isStuck || !isPeerFarBehind else { return true }
@@ -189,8 +189,10 @@ extension AntiEntropy {
       Self.sendTombstonesAndPings(result.tombstones, to: source, peer: peer, &node)
     }
     guard !node.isSuperseded else { return }
-    // The short last packet of an answer may be the only one that arrives.
-    exchanges.update(peer) { if result.hasProgress || !$0.wantsMembers { $0.unansweredCount = 0 } }
+    exchanges.update(peer) { exchange in
+      exchange.unansweredCount = 0
+      if result.hasProgress { exchange.vainRequests = nil }
+    }
     if result.flags.contains([.final, .more]), mayAsk, result.hasProgress,
       result.tombstones.isEmpty || node.configuration.burst > 1
     {
@@ -203,8 +205,16 @@ extension Exchange {
   /// Updates the exchange's counters after a digest.
   fileprivate mutating func recordDigest(_ diff: DigestDiff, isPaced: Bool, _ node: inout LocalNode)
   {
-    wantsMembers = !isPaced && !diff.wanted.isEmpty
-    if wantsMembers { awaitAnswer(at: node.clock) } else { unansweredCount = 0 }
+    unansweredCount = 0
+    // A request was in vain only if the update hasn't arrived in any way, such as in a push.
+    if let entry = vainRequests?.entry, isPaced || entry != node.members.request(for: entry.key) {
+      vainRequests = nil
+    }
+    if !diff.wanted.isEmpty {
+      let count = vainRequests?.count ?? 0
+      let entry = node.members.request(for: diff.wanted[count % diff.wanted.count].key)
+      vainRequests = (count + 1, vainRequests?.since ?? node.clock, entry)
+    }
     if diff.missing.contains(where: { $0.key == node.key && $0.needsIdentity }) {
       introductionCount += 1
     } else if diff.confirmedVersion != nil {

@@ -8,8 +8,8 @@ package struct Exchange: Sendable {
   /// The number of consecutive digests showing that the peer doesn't know this node.
   var introductionCount = 0
 
-  /// Whether the last digest has asked for members or statuses.
-  var wantsMembers: Bool = false
+  /// The requests in a row for members or statuses that have brought nothing, and one such member.
+  var vainRequests: (count: Int, since: Instant, entry: DigestEntry)?
   /// When the first of the unanswered digests left.
   private var unansweredAt: Instant = .zero
 
@@ -17,7 +17,13 @@ package struct Exchange: Sendable {
   ///
   /// A link that is filling up also delays answers, but flow control notices that within a second.
   func isStuck(_ node: borrowing LocalNode) -> Bool {
-    unansweredCount > Self.stuckThreshold && node.clock.since(unansweredAt) >= 2 * node.interval
+    if let (count, since, _) = vainRequests, count >= Self.stuckThreshold,
+      node.clock.since(since) >= 2 * node.interval
+    {
+      return true
+    }
+    return unansweredCount > Self.stuckThreshold
+      && node.clock.since(unansweredAt) >= 2 * node.interval
   }
 
   mutating func awaitAnswer(at now: Instant) {
@@ -60,7 +66,7 @@ package struct Exchange: Sendable {
 
   /// Resets the exchange, because both nodes have the same state.
   package mutating func reset() {
-    (lack, wantsMembers) = (nil, false)
+    (lack, vainRequests) = (nil, nil)
     unansweredCount = 0
     introductionCount = 0
     streamBackoff = .zero
