@@ -33,6 +33,9 @@ extension Engine {
   }
   /// Whether this node pulls changes at its own pace, because its link is full.
   package var isDetached: Bool { replication.isDetached }
+
+  /// The leaving process for whose name this node has had to wait.
+  package var predecessor: MemberKey? { names.predecessor }
   package var replicationWaitCount: Int { queries.replication.waits.count }
   /// The number of name takeovers that are being tracked.
   package var takeoverCount: Int { names.takeovers.count }

@@ -114,7 +114,7 @@ extension Engine {
     _ session: StreamSession,
     hasAnswered: Bool
   ) {
-    guard session.purpose == .sync, node.phase == .active, !node.isLeaving(node.slot) else {
+    guard session.purpose == .sync, node.phase == .active else {
       return fail(session.id, .closed, .finish)
     }
     node.streams.close(session.id, .finish)

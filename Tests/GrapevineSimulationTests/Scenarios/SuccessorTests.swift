@@ -32,6 +32,17 @@ import Testing
     #expect(simulation.read(0) { engine, _ in engine.liveMemberCount } == 3)
   }
 
+  @Test func `a leaving newcomer yields to a member that stays`() throws {
+    for name in ["seed", "web"] { simulation.add(name: name) }
+    simulation.join(1, to: 0)
+    try simulation.run(for: .seconds(5))
+    simulation.add(name: "web", generation: 9)
+    _ = try simulation.mutate(2) { try $0.beginLeaving(now: $1) }
+    simulation.join(2, to: 0)
+    try simulation.run(for: .seconds(5))
+    #expect(simulation.isMember(1) && !simulation.isMember(2))
+  }
+
   @Test func `its join ends if the other process never leaves`() throws {
     try start(generation: 9, through: 0)
     var outcomes: [JoinOutcome] = []

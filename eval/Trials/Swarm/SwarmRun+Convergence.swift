@@ -82,6 +82,19 @@ extension SwarmRun {
     }
   }
 
+  /// Lets a node leave if it has only announced that, and a successor waits for its name.
+  private func finishAwaitedLeave() -> Bool {
+    let awaited = members.first { node in
+      let engine = simulation.engine(at: node)
+      return simulation.read(node) { $0.localSummary(now: $1).isLeaving }
+        && members.contains { $0 != node && simulation.engine(at: $0).predecessor == engine.ownKey }
+    }
+    guard let awaited else { return false }
+    simulation.leave(awaited)
+    refreshSeeds()
+    return true
+  }
+
   private mutating func chooseCore() {
     core = Array(simulation.nodeIndices)
     guard options.core != .everyone else { return }
@@ -165,6 +178,7 @@ extension SwarmRun {
         throw Swarm.Failure(kind: .brokenInvariant, violation: error, pending: [])
       }
     }
+    if finishAwaitedLeave() { return try converge(within: duration) }
     throw convergenceFailure(
       ConvergenceCheck.self,
       simulation.divergentPair.0,
@@ -194,6 +208,7 @@ extension SwarmRun {
           throw Swarm.Failure(kind: .brokenInvariant, violation: error, pending: [])
         }
         guard simulation.now < deadline else {
+          if finishAwaitedLeave() { return try convergePartially(within: duration) }
           throw Swarm.Failure(kind: .noConvergence, violation: error, pending: diagnostics())
         }
       }
