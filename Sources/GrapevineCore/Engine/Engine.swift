@@ -139,6 +139,7 @@ extension Engine {
     node.connections.beginRound(interval: node.interval)
     for key in node.expireMembers() { forgetMember(key) }
     heartbeats.recordMemberCount(node.members.count)
+    if !locks.isInUse { locks.minority.forgetOldLosses(now: node.clock) }
     inquiries.expireRelays(&node)
     node.acks.expire(interval: node.interval, now: node.clock)
     if node.phase == .left {

@@ -148,6 +148,11 @@ extension MinorityWait {
     }
   }
 
+  /// Forgets the losses once none of them counts, which suits a node without locks.
+  mutating func forgetOldLosses(now: Instant) {
+    if let time = losses.last?.time, rollCall == nil, now.since(time) > length { losses = [] }
+  }
+
   private mutating func ageLosses(now: Instant) {
     if rollCall == nil { countsFrom = max(countsFrom, now - length) }
   }
