@@ -49,11 +49,9 @@ extension Lie {
       let former = simulation.engine(at: 2)
       try simulation.set(1, "new", "value")
       try simulation.requireConvergence(within: .seconds(10))
+      try simulation.run(for: .seconds(5))
       // The check samples one random member each time, so repeat.
-      for _ in 0..<20 {
-        try simulation.run(for: .milliseconds(500))
-        simulation.mutate(2) { engine, _ in engine = former }
-      }
+      for _ in 0..<20 { simulation.mutate(2) { engine, _ in engine = former } }
     },
     Lie(VersionCheck.self, "a replica forgets what was compacted") { _ in
       var configuration = GossipConfiguration()
