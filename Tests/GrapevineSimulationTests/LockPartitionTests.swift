@@ -168,6 +168,16 @@ private struct Ring {
     #expect(ring.holders == [0])
   }
 
+  @Test(arguments: [(5, CrashKind.process), (12, .process), (12, .host)])
+  func `the only survivor goes on if it has seen the others end`(count: Int, kind: CrashKind) throws
+  {
+    let ring = try Ring(Array(repeating: nil, count: count)) { $1.stopsInMinority = true }
+    try ring.claim(at: 0, for: 2)
+    for node in 1..<count { ring.simulation.crash(node, kind) }
+    try ring.run(30)
+    #expect(ring.holders == (kind == .process ? [0] : []))
+  }
+
   @Test func `processes that end cause no wait`() throws {
     let ring = try Ring([nil, nil, nil])
     try ring.claim(at: 0)

@@ -16,12 +16,17 @@ extension Engine {
       case .pushStatus(let key): pushStatus(of: key)
       case .pushExit(let key, let isChecked): pushExit(of: key, isChecked: isChecked)
       case .declaredDown(let key, let detection, let isAnnouncer):
-        locks.handleDeparture(of: key, hasEnded: detection == .exit, &node)
+        locks.handleDeparture(of: key, detection == .exit ? .ended : departure(of: key), &node)
         if isAnnouncer { pushStatus(of: key) } else if detection != .exit { announceUpdate() }
       case .unrefutedReport(let claim, let slot):
         if merge(claim, slot, via: .challenge) { announceUpdate() }
       }
     }
+  }
+
+  /// Returns what this node knows of a member that is down without a confirmed exit.
+  func departure(of key: MemberKey) -> Locks.Departure {
+    liveness.showsExit(of: key) ? .closed : .silent
   }
 
   /// Handles a closed liveness connection, and pushes an exit report if the close indicates a

@@ -163,9 +163,9 @@ extension Engine {
     if node.members.isLive(slot), before?.state != .alive {
       addToPendingRequests(key, isReturning: before != nil)
     } else if node.members.status(slot).state == .left {
-      locks.handleDeparture(of: key, hasEnded: true, &node)
+      locks.handleDeparture(of: key, .ended, &node)
     } else if node.members.isDown(slot), before?.state == .alive {
-      locks.handleDeparture(of: key, hasEnded: false, &node)
+      locks.handleDeparture(of: key, departure(of: key), &node)
     }
   }
 

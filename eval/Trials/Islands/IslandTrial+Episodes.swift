@@ -37,7 +37,12 @@ extension IslandTrial {
 
   func scaleDown() throws(Violation) {
     let last = hosts[random.index(hosts.count)]
-    try stop(hosts.filter { $0 !== last })
+    let others = hosts.filter { $0 !== last }
+    if random.chance(1, outOf: 2) {
+      try stop(others)
+    } else {
+      for node in others.flatMap(\.nodes) { crash(node, .process) }
+    }
     try run(for: Self.stopLimit)
     try settle([last], after: "a scale-down")
   }

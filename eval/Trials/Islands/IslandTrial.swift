@@ -63,8 +63,8 @@ package final class IslandTrial {
     return host
   }
 
-  func crash(_ node: Int) {
-    simulation.crash(node)
+  func crash(_ node: Int, _ kind: CrashKind = .host) {
+    simulation.crash(node, kind)
     workers.first { $0.node == node }?.hasExited = true
     workers.removeAll(where: \.hasExited)
     guard let host = allHosts.first(where: { $0.nodes[0] == node }) else { return }

@@ -69,7 +69,7 @@ extension NodeMetrics {
     if let livenessConnectionCount {
       list.gauge(
         "grapevine_liveness_connections",
-        "Observed members to which this node has a liveness connection.",
+        "Members to which this node has a liveness connection.",
         livenessConnectionCount
       )
     }

@@ -50,7 +50,7 @@ public struct NodeMetrics: Sendable, Hashable, Codable {
   /// The members that went down, counted by detection method; nil only in metrics decoded from a
   /// release without fast detection.
   public let detections: DetectionCounts?
-  /// The number of observed members to which the node has a liveness connection; nil only in
+  /// The number of members to which the node has a liveness connection; nil only in
   /// metrics decoded from a release without fast detection.
   public let livenessConnectionCount: Int?
   /// The number of watchers and event streams.

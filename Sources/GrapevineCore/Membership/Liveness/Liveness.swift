@@ -7,8 +7,11 @@
 ///
 /// So a clean close counts as a process exit, and a reset does not. ``ExitChecks`` confirms the
 /// exit before the member is declared down.
+///
+/// A node that stops in a minority connects to all members, if the limit allows. Otherwise members
+/// that are killed together with their observers would look cut off.
 struct Liveness: Sendable {
-  /// This node's connection to a member that it observes.
+  /// This node's connection to a member.
   private struct Watch: Sendable {
     enum State: Sendable, Hashable {
       case waiting(until: Instant)
@@ -20,6 +23,8 @@ struct Liveness: Sendable {
     var state: State
     /// The number of intervals to wait after the next failure.
     var backOffDelay = 1
+    /// Whether the last established connection was closed cleanly.
+    var showsExit: Bool = false
   }
 
   private var watches: [Watch] = []
@@ -31,9 +36,11 @@ struct Liveness: Sendable {
   /// The longest back-off, in intervals.
   static let backOffLimit = 128
 
-  /// The number of open connections to observed members.
+  /// The number of open connections that this node has made.
   var outboundCount: Int { watches.count { if case .open = $0.state { true } else { false } } }
   var inboundCount: Int { accepted.count }
+
+  func showsExit(of key: MemberKey) -> Bool { watches.contains { $0.key == key && $0.showsExit } }
 
   /// Connects to members that have been observed for a round, and resets connections that are no
   /// longer needed.
@@ -42,10 +49,11 @@ struct Liveness: Sendable {
     for index in accepted.indices.reversed() where !node.members.isLive(accepted[index].observer) {
       node.streams.abort(keptOpen: accepted.remove(at: index).stream)
     }
+    let watchesAll = node.configuration.stopsInMinority && node.members.liveCount <= Self.limit
     for index in watches.indices.reversed() {
       let key = watches[index].key
       guard let slot = node.members.slot(of: key), node.members.isLive(slot),
-        observations.index(of: key).map({ observations[$0].isSample }) == false
+        watchesAll || observations.index(of: key).map({ observations[$0].isSample }) == false
       else {
         Self.abort(watches.remove(at: index), &node.streams)
         continue
@@ -55,10 +63,16 @@ struct Liveness: Sendable {
       guard node.connections.delay < node.interval.quarter else { continue }
       watches[index].state = .connecting(node.open(.liveness, to: slot, for: .liveness))
     }
-    for observation in observations where !observation.isSample && watches.count < Self.limit {
-      guard !watches.contains(where: { $0.key == observation.key }) else { continue }
-      watches.append(Watch(key: observation.key, state: .waiting(until: node.clock)))
+    for observation in observations where !observation.isSample {
+      watch(observation.key, now: node.clock)
     }
+    guard watchesAll, watches.count < node.members.liveCount - 1 else { return }
+    for key in node.livePeers { watch(key, now: node.clock) }
+  }
+
+  private mutating func watch(_ key: MemberKey, now: Instant) {
+    guard watches.count < Self.limit, !watches.contains(where: { $0.key == key }) else { return }
+    watches.append(Watch(key: key, state: .waiting(until: now)))
   }
 
   /// Resets all connections when this instance ends but its process keeps running.
@@ -86,7 +100,7 @@ extension Liveness {
     let isIntendedPeer = watches[index].key == peer
     node.streams.close(stream, isIntendedPeer ? .keepOpen : .abort)
     guard isIntendedPeer else { return backOff(index, node) }
-    watches[index].state = .open(stream, since: node.clock)
+    (watches[index].state, watches[index].showsExit) = (.open(stream, since: node.clock), false)
   }
 
   /// Handles a connection that failed before its hello was answered.
@@ -119,8 +133,8 @@ extension Liveness {
         watches[index].backOffDelay = 1
       }
       backOff(index, node)
-      let isExit = closure == .ended || Mutation.trustReset.isEnabled
-      return isExit ? watches[index].key : nil
+      watches[index].showsExit = closure == .ended || Mutation.trustReset.isEnabled
+      return watches[index].showsExit ? watches[index].key : nil
     }
     return nil
   }

@@ -14,10 +14,10 @@ extension Locks {
   }
 
   /// Records a member that may only be cut off, and calls the roll if this node may be the one.
-  mutating func recordLoss(of member: MemberKey, _ node: inout LocalNode) {
+  mutating func recordLoss(of member: MemberKey, _ kind: Departure, _ node: inout LocalNode) {
     guard let slot = node.members.slot(of: member) else { return }
     // A scale-down may kill members in their drain period.
-    guard !minority.isEndless || !node.isLeaving(slot) && !node.isVisitor(slot) else {
+    if minority.isEndless, kind == .closed || node.isLeaving(slot) || node.isVisitor(slot) {
       return minority.recordEnd(of: member)
     }
     let isRival =

@@ -99,11 +99,20 @@ extension Locks {
 
   var isInUse: Bool { hasRings || !claims.isEmpty || !sessions.isEmpty }
 
-  /// Handles a member that is no longer live; unless it `hasEnded`, it may only be cut off.
-  mutating func handleDeparture(of member: MemberKey, hasEnded: Bool, _ node: inout LocalNode) {
+  /// Why a member is no longer live.
+  enum Departure {
+    /// It has left, or its exit is confirmed.
+    case ended
+    /// It fell silent after its liveness connection had closed, which is too little to end a lease.
+    case closed
+    /// It may only be cut off.
+    case silent
+  }
+
+  mutating func handleDeparture(of member: MemberKey, _ kind: Departure, _ node: inout LocalNode) {
     if isInUse || minority.isCalling { nextDue = min(nextDue, node.clock) }
-    guard hasEnded || Mutation.majorityTrustsDown.isEnabled else {
-      return recordLoss(of: member, &node)
+    guard kind == .ended || Mutation.majorityTrustsDown.isEnabled else {
+      return recordLoss(of: member, kind, &node)
     }
     minority.recordEnd(of: member)
     if isInUse { endLeases(of: member, &node) }
