@@ -81,10 +81,10 @@ extension Engine {
     if node.clock >= joins.search.dueAt { advanceSearch() }
     names.advanceCheck(&node)
     while let result = names.nextTakeoverResult(&node) { self.completeTakeover(result) }
-    var base = ownVersion
-    while state.expireNextKey(&node) {
+    if node.clock >= state.nextDue {
+      let base = ownVersion
+      state.expireKeys(&node)
       pushOwnState(since: base)
-      base = ownVersion
     }
     if node.clock >= heartbeats.nextRoundAt { runRound() }
     guard !node.isSuperseded else { return }

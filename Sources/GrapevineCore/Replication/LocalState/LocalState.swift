@@ -2,11 +2,20 @@
 /// tombstones.
 ///
 /// Only this node changes these keys. They are stored in its own record in the member table.
-struct LocalState: Sendable {
-  private var timeToLive = TimeToLive()
-  private var tombstones = TombstoneClock()
+package struct LocalState: Sendable {
+  private var timeToLive: TimeToLive = TimeToLive()
+  /// The time of the next slice of expired keys.
+  private var expiryResumesAt: Instant = .zero
+  /// When each tombstone was written.
+  private var tombstones: VersionTimes = VersionTimes()
+  private var deletionsSinceCompaction: Int = 0
 
-  var nextDue: Instant { timeToLive.nextDue }
+  /// The most keys that expire in one step, which keeps the engine's lock short.
+  package static var expiryLimit: Int { 256 }
+  /// The number of tombstones in a slice of a large compaction, unless `compactThreshold` is higher.
+  package static var compactionLimit: Int { 2_048 }
+
+  var nextDue: Instant { max(timeToLive.nextDue, expiryResumesAt) }
 
   /// Applies all changes with consecutive versions, or none.
   mutating func update(_ changes: [Change], _ node: inout LocalNode) throws(StateError) {
@@ -26,75 +35,103 @@ struct LocalState: Sendable {
     _ node: inout LocalNode
   ) throws(StateError) {
     try node.checkWritable()
-    Self.compactIfFull(for: key, &node)
-    _ = node.members.update(node.slot) { $0.state.set(key: key, value: value) }
+    set(key, value, dueAt: nil, &node)
   }
 
   private mutating func apply(_ change: Change, _ node: inout LocalNode) {
     switch change {
     case .set(let key, let value, let duration):
-      Self.compactIfFull(for: key, &node)
-      _ = node.members.update(node.slot) { $0.state.set(key: key, value: value) }
-      guard let duration else {
-        if !Mutation.keepOldTimeToLive.isEnabled { timeToLive.set(key, version: 0, dueAt: nil) }
-        return
-      }
-      let version = node.members.state(node.slot).find(key)?.version ?? 0
-      timeToLive.set(key, version: version, dueAt: node.clock + duration)
-    case .delete(let key):
-      delete(key, &node)
+      set(key, value, dueAt: duration.map { node.clock + $0 }, &node)
+    case .delete(let key): delete(key, &node)
+    }
+  }
+
+  private mutating func set(
+    _ key: String,
+    _ value: [UInt8],
+    dueAt: Instant?,
+    _ node: inout LocalNode
+  ) {
+    let slot = node.slot
+    compactIfFull(for: key, &node)
+    var dueAt = dueAt
+    if !timeToLive.isEmpty || tombstones.items.count > 0,
+      let old = node.members.state(slot).find(key)?.version
+    {
+      tombstones.remove(old)
+      let oldDueAt = timeToLive.remove(old)
+      if Mutation.keepOldTimeToLive.isEnabled { dueAt = dueAt ?? oldDueAt }
+    }
+    _ = node.members.update(slot) { $0.state.set(key: key, value: value) }
+    if let dueAt, let version = node.members.state(slot).find(key)?.version {
+      timeToLive.add(version, dueAt: dueAt)
     }
   }
 
   mutating func delete(_ key: String, _ node: inout LocalNode) {
     let slot = node.slot
+    if !timeToLive.isEmpty, let old = node.members.state(slot).find(key)?.version {
+      timeToLive.remove(old)
+    }
+    // One compaction in each round wouldn't keep up with fast deletions.
+    if deletionsSinceCompaction >= Self.compactionLimit / 2 { _ = compact(&node) }
     guard node.members.update(slot, { $0.state.delete(key: key) }) else { return }
-    timeToLive.set(key, version: 0, dueAt: nil)
-    tombstones.recordTombstone(node.members.state(slot), at: node.clock)
+    tombstones.add(node.clock, for: node.members.state(slot).version)
+    deletionsSinceCompaction += 1
   }
 
-  /// Deletes the next key whose time to live has passed; returns false if there is none.
-  mutating func expireNextKey(_ node: inout LocalNode) -> Bool {
-    guard node.phase == .active, let key = timeToLive.popExpired(now: node.clock) else {
-      return false
+  /// Deletes the next slice of the keys whose time to live has passed.
+  mutating func expireKeys(_ node: inout LocalNode) {
+    guard node.phase == .active else { return }
+    for _ in 0..<Self.expiryLimit {
+      guard let version = timeToLive.firstExpired(now: node.clock) else { return }
+      timeToLive.remove(version)
+      if let key = node.members.state(node.slot).entry(at: version)?.key { delete(key, &node) }
     }
-    delete(key, &node)
-    return true
+    expiryResumesAt = node.clock.advanced(by: .nanoseconds(1))
   }
 }
 
 // MARK: Compaction
 
 extension LocalState {
-  /// Drops the older half of the tombstones, regardless of age, if adding `key` would exceed the
-  /// entry limit.
+  /// Drops up to half of the tombstones, regardless of age, if `key` would exceed the entry limit.
   ///
   /// Replicas count tombstones toward the entry limit, so the owner must count them too. A replica
   /// that missed the dropped tombstones gets a snapshot.
-  private static func compactIfFull(for key: String, _ node: inout LocalNode) {
-    let slot = node.slot
-    guard node.members.state(slot).entryCount >= node.configuration.entryLimits.entryCount,
-      node.members.state(slot).find(key) == nil,
-      let bound = node.members.state(slot).medianTombstone
+  private mutating func compactIfFull(for key: String, _ node: inout LocalNode) {
+    guard tombstones.items.count > 0,
+      node.members.state(node.slot).entryCount >= node.configuration.entryLimits.entryCount,
+      node.members.state(node.slot).find(key) == nil
     else { return }
-    node.members.update(slot) { $0.state.compact(upTo: bound) }
-    node.metrics.compactions += 1
+    dropTombstones(min((tombstones.items.count + 1) / 2, Self.compactionLimit), &node)
   }
 
-  /// Drops the old tombstones if there are enough of them, and returns whether any were dropped.
+  /// Drops a slice of the old tombstones if there are enough, and returns whether it did.
   mutating func compact(_ node: inout LocalNode) -> Bool {
-    let slot = node.slot
+    deletionsSinceCompaction = 0
     let isForced = node.injectedFaults.fires(at: .earlyCompaction)
-    let bound = tombstones.compactionBound(
-      for: node.members.state(slot),
-      threshold: isForced ? 1 : node.configuration.compactThreshold,
-      age: isForced ? .zero : TimeAmount(node.configuration.tombstoneAge),
-      now: node.clock
-    )
-    guard let bound else { return false }
-    node.members.update(slot) { $0.state.compact(upTo: bound) }
-    node.metrics.compactions += 1
+    let threshold = isForced ? 1 : node.configuration.compactThreshold
+    guard tombstones.items.count >= threshold else { return false }
+    let (age, now) = (isForced ? .zero : TimeAmount(node.configuration.tombstoneAge), node.clock)
+    let limit = max(threshold, Self.compactionLimit)
+    var oldCount: Int = 0
+    for item in tombstones.items.elements {
+      guard oldCount < limit + threshold, now.since(item.time) >= age
+      else { break }
+      oldCount += 1
+    }
+    guard oldCount >= threshold else { return false }
+    // A rest below the threshold would stay, so the last slice takes it along.
+    dropTombstones(oldCount < limit + threshold ? oldCount : limit, &node)
     return true
+  }
+
+  private mutating func dropTombstones(_ count: Int, _ node: inout LocalNode) {
+    guard let bound = tombstones.items.elements.dropFirst(count - 1).first?.version else { return }
+    tombstones.removeOldest(count)
+    node.members.update(node.slot) { $0.state.compact(upTo: bound) }
+    node.metrics.compactions += 1
   }
 }
 

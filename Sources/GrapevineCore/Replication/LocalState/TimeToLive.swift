@@ -1,50 +1,32 @@
-/// Tracks when this node's keys with a time to live expire.
+/// Tracks when this node's entries with a time to live expire.
 struct TimeToLive: Sendable {
-  private struct Item: Comparable, Sendable {
-    var dueAt: Instant
-    var version: Version
-    var key: String
+  private struct Timer: Comparable, Sendable {
+    let dueAt: Instant
+    let version: Version
 
-    static func < (first: Item, second: Item) -> Bool {
+    static func < (first: Timer, second: Timer) -> Bool {
       (first.dueAt, first.version) < (second.dueAt, second.version)
     }
-
-    static func == (first: Item, second: Item) -> Bool {
-      first.dueAt == second.dueAt && first.version == second.version
-    }
   }
 
-  private var heap = Heap<Item>()
-  /// The current expiry time of each key; heap items that don't match it are stale.
-  private var dueTimes: [NameKey: Instant] = [:]
+  private var timers: SortedPages<Timer> = SortedPages()
+  private var dueTimes: VersionTimes = VersionTimes()
 
-  init() {}
+  var isEmpty: Bool { timers.count == 0 }
+  var nextDue: Instant { timers.first?.dueAt ?? .never }
 
-  var nextDue: Instant { heap.min?.dueAt ?? .never }
-
-  /// Sets the expiry time of `key`, or clears it if `dueAt` is nil.
-  mutating func set(_ key: String, version: Version, dueAt: Instant?) {
-    let name = NameKey(name: key)
-    guard let dueAt else {
-      dueTimes[name] = nil
-      return
-    }
-    dueTimes[name] = dueAt
-    heap.insert(Item(dueAt: dueAt, version: version, key: key))
-    if heap.count > 2 * dueTimes.count + 64 {
-      heap.filter { dueTimes[NameKey(name: $0.key)] == $0.dueAt }
-    }
+  mutating func add(_ version: Version, dueAt: Instant) {
+    dueTimes.add(dueAt, for: version)
+    timers.insert(Timer(dueAt: dueAt, version: version))
   }
 
-  /// Removes and returns the next key that has expired.
-  mutating func popExpired(now: Instant) -> String? {
-    while let least = heap.min, least.dueAt <= now {
-      _ = heap.popMin()
-      let name = NameKey(name: least.key)
-      guard dueTimes[name] == least.dueAt else { continue }
-      dueTimes[name] = nil
-      return least.key
-    }
-    return nil
+  /// Removes an entry's expiry time, and returns it.
+  @discardableResult
+  mutating func remove(_ version: Version) -> Instant? {
+    guard let dueAt = dueTimes.remove(version) else { return nil }
+    timers.remove(Timer(dueAt: dueAt, version: version))
+    return dueAt
   }
+
+  func firstExpired(now: Instant) -> Version? { nextDue <= now ? timers.first?.version : nil }
 }

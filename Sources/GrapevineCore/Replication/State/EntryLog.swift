@@ -1,9 +1,9 @@
 /// Stores a member's entries in pages, in ascending version order.
 ///
 /// New entries are appended. Removing an entry leaves its position vacant. A page is freed as soon
-/// as all its positions are vacant, and ``rewrite()`` repacks the remaining entries.
+/// as all its positions are vacant, and ``repack(_:)`` joins the remaining entries, page by page.
 package struct EntryLog: Sendable {
-  /// The page and index of an entry; valid until the log is rewritten.
+  /// The page and index of an entry; valid until its page is repacked.
   package struct Position: Hashable, Sendable {
     let rawValue: UInt32
 
@@ -30,10 +30,16 @@ package struct EntryLog: Sendable {
   ///
   /// Freed pages stay in `pages`, because positions refer to pages by index.
   private var vacantSize = 0
+  /// The number of pages that repacking has filled, and of the freed ones that follow them.
+  private var repacked: (count: Int32, freedCount: Int32) = (0, 0)
+  /// The number of bytes that repacking may copy; removals add to it.
+  private var budget: Int32 = 0
 
   /// The number of wasted bytes that even the smallest log tolerates.
   private static let wasteAllowance = 256
   private static let minimumCapacity = 64
+  /// The number of bytes that repacking copies for each byte that a removal wastes.
+  private static var repackingPace: Int { 4 }
 
   package init() {}
 
@@ -48,11 +54,6 @@ package struct EntryLog: Sendable {
 
   /// The bytes that the entries use.
   var usedSize: Int { size - vacantSize }
-
-  /// Whether the log wastes over half its memory or has reached the page limit.
-  package var needsRewrite: Bool {
-    vacantSize > usedSize + Self.wasteAllowance || pages.count == Position.pageLimit
-  }
 }
 
 // MARK: Reading
@@ -72,8 +73,9 @@ extension EntryLog {
   ///
   /// - Complexity: O(log(entries)), plus the vacant positions skipped.
   package func first(after version: Version = 0) -> Position? {
-    var lower = 0
-    var upper = pages.count
+    // The freed pages behind the repacked ones have no meaningful base.
+    let isLater = unpackedIndex < pages.count && pages[unpackedIndex].base <= version
+    var (lower, upper) = isLater ? (unpackedIndex + 1, pages.count) : (0, Int(repacked.count))
     while lower < upper {
       let middle = (lower + upper) / 2
       if pages[middle].base > version { upper = middle } else { lower = middle + 1 }
@@ -82,11 +84,23 @@ extension EntryLog {
     return firstPosition(from: lower - 1, pages[lower - 1].firstPosition(after: version))
   }
 
+  /// Returns the first tombstone at or after `position`.
+  func firstTombstone(from position: Position?) -> Position? {
+    var position = position
+    while let current = position, !isDeleted(current) {
+      let isSkipped = pages[current.page].tombstoneCount == 0
+      position = isSkipped ? firstPosition(from: current.page + 1, 0) : next(after: current)
+    }
+    return position
+  }
+
   /// The entry with the highest version, which is always in the last page.
-  package var last: StoredEntry? {
+  package var last: StoredEntry? { lastPosition.map { self[$0] } }
+
+  var lastPosition: Position? {
     let page = pages.count - 1
     guard page >= 0, let index = pages[page].lastEntry else { return nil }
-    return pages[page].entry(at: index)
+    return Position(page: page, index: index)
   }
 
   /// Returns the position of the next entry after `position`; `position` may be vacant.
@@ -160,36 +174,35 @@ extension EntryLog {
   /// Removes the entry at `position`.
   package mutating func vacate(_ position: Position) {
     let page = position.page
-    vacantSize += pages[page].vacate(position.index)
+    var waste = pages[page].vacate(position.index)
+    vacantSize += waste
     entryCount -= 1
-    guard pages[page].isVacant else { return }
-    size -= pages[page].size
-    vacantSize -= pages[page].entriesSize
-    pages[page].removeAll()
-    size += pages[page].size
-    vacantSize += pages[page].size
-    while let last = pages.indices.last, pages[last].isVacant {
-      size -= pages[last].size
-      vacantSize -= pages[last].size
-      pages.removeLast()
+    if pages[page].isVacant {
+      // All of the page's entries were counted as waste, but its overhead wasn't.
+      vacantSize += EntryPage.emptySize + EntryPage.overhead
+      _ = replacePage(page, with: EntryPage(base: pages[page].base))
+      removeFreedPages()
+      waste = EntryPage.emptySize
     }
+    budget =
+      isRepacking || isWasteful ? Int32(clamping: Int(budget) + Self.repackingPace * waste) : 0
   }
 
-  /// Copies the entries to new pages, freeing each old page as soon as it is copied.
-  ///
-  /// - Complexity: O(entries and their bytes).
-  package mutating func rewrite() {
-    var old = EntryLog()
-    swap(&old, &self)
-    for pageIndex in old.pages.indices {
-      var page = EntryPage(base: 0)
-      swap(&page, &old.pages[pageIndex])
-      var index = page.firstEntry(from: 0)
-      while let current = index {
-        _ = append(page.entry(at: current))
-        index = page.firstEntry(from: current + 1)
-      }
+  private mutating func replacePage(_ index: Int, with page: EntryPage) -> EntryPage {
+    size += page.size - pages[index].size
+    vacantSize += page.vacantSize - pages[index].vacantSize
+    return exchange(&pages[index], with: page)
+  }
+
+  /// Removes the freed pages at the end, which can complete the repacking.
+  private mutating func removeFreedPages() {
+    while let last = pages.indices.last, pages[last].isVacant {
+      size -= EntryPage.emptySize
+      vacantSize -= EntryPage.emptySize
+      pages.removeLast()
     }
+    pages.releaseSpareCapacity()
+    if unpackedIndex >= pages.count { (repacked, budget) = ((0, 0), 0) }
   }
 
   /// Reserves capacity for an entry and returns the index of the page to append it to.
@@ -223,6 +236,62 @@ extension EntryLog {
   }
 }
 
+// MARK: Repacking
+
+extension EntryLog {
+  private var isRepacking: Bool { unpackedIndex > 0 }
+  /// The next page to repack.
+  private var unpackedIndex: Int { Int(repacked.count + repacked.freedCount) }
+  private var isWasteful: Bool { vacantSize > usedSize + Self.wasteAllowance }
+  private var isFull: Bool { pages.count == Position.pageLimit }
+
+  /// Whether ``repack(_:)`` has work; it begins when the log wastes over half its memory.
+  package var needsRepacking: Bool {
+    (isRepacking ? budget > 0 : isWasteful) || isFull
+  }
+
+  /// Repacks the next pages, and reports the old and the new position of each entry in them.
+  ///
+  /// - Complexity: O(two pages + the entries removed since the last call).
+  package mutating func repack(_ didMove: (StoredEntry, Position, Position) -> Void) {
+    if !isRepacking { budget = max(budget, Int32(EntryPage.sizeLimit)) }
+    while unpackedIndex < pages.count, budget > 0 || isFull {
+      let source = unpackedIndex
+      let page = replacePage(source, with: EntryPage(base: 0))
+      repacked.freedCount += 1
+      // A page with one large entry is moved without a copy.
+      let copiedSize = page.usedByteCount > EntryPage.sizeLimit ? 0 : page.usedByteCount
+      if budget > 0 { budget -= Int32(EntryPage.emptySize + copiedSize) }
+      move(page, from: source, didMove)
+    }
+    removeFreedPages()
+  }
+
+  /// Adds a page's entries to the last repacked page if they fit, and otherwise to a new one.
+  private mutating func move(
+    _ page: EntryPage,
+    from source: Int,
+    _ didMove: (StoredEntry, Position, Position) -> Void
+  ) {
+    guard let first = page.firstEntry(from: 0) else { return }
+    let joinedSize =
+      repacked.count > 0 ? pages[Int(repacked.count) - 1].byteCount(adding: page) : nil
+    if joinedSize == nil { repacked = (repacked.count + 1, repacked.freedCount - 1) }
+    let (target, isKept) = (Int(repacked.count) - 1, joinedSize == nil && page.vacantSize == 0)
+    var new = isKept ? page : EntryPage(base: page.header(at: first).version - 1)
+    if joinedSize != nil { new = replacePage(target, with: new) }
+    if !isKept { new.reserve(joinedSize ?? page.usedByteCount) }
+    for index in first..<page.positionCount where !page.isVacant(index) {
+      let entry = page.entry(at: index)
+      let position = Position(page: target, index: isKept ? index : new.positionCount)
+      if !isKept { new.append(entry) }
+      didMove(entry, Position(page: source, index: index), position)
+    }
+    new.trim()
+    _ = replacePage(target, with: new)
+  }
+}
+
 extension EntryLog: SelfVerifying {
   /// Throws if the counts, sizes or entry order are inconsistent.
   package func verifyInvariants() throws(BrokenInvariant) {
@@ -237,7 +306,8 @@ extension EntryLog: SelfVerifying {
     }
     try require(isOrdered, "version \(last) follows one that is no lower")
     try require(count == entryCount, "\(count) entries, not \(entryCount)")
-    try require(zip(pages, pages.dropFirst()).allSatisfy { $0.base < $1.base }, "pages' order")
+    let ordered = pages[..<Int(repacked.count)] + pages[unpackedIndex...]
+    try require(zip(ordered, ordered.dropFirst()).allSatisfy { $0.base < $1.base }, "pages' order")
     try require(size == pages.reduce(0) { $0 + $1.size }, "the size is not \(size)")
     var vacant = 0
     for page in pages { vacant += try page.verifyInvariants() }

@@ -10,7 +10,10 @@ struct EntryPage: Sendable {
   private(set) var capacity = 0
   /// The offset of each entry; the highest bit is set once the entry is removed or overwritten.
   private var offsets: [UInt16] = []
-  private var entryCount = 0
+  private var entryCount: UInt16 = 0
+  private(set) var tombstoneCount: UInt16 = 0
+  /// The number of bytes of the vacant positions.
+  private var vacantByteCount: UInt32 = 0
 
   /// The maximum size of a page in bytes, unless it contains a single larger entry.
   static let sizeLimit = 16_384
@@ -19,9 +22,9 @@ struct EntryPage: Sendable {
   /// The average memory cost of an offset: two bytes, in an array that grows by doubling.
   private static let offsetSize = 3
   /// The number of bytes that a page occupies in the log's array of pages.
-  private static let emptySize = MemoryLayout<EntryPage>.stride
+  static let emptySize = MemoryLayout<EntryPage>.stride
   /// The number of bytes that a nonempty page spends on array and allocation headers.
-  private static let overhead = 96
+  static let overhead = 96
   private static let vacantBit: UInt16 = 1 << 15
 
   init(base: Version) {
@@ -37,7 +40,13 @@ extension EntryPage {
   /// The memory in use, in bytes, excluding spare capacity.
   var size: Int { Self.emptySize + (offsets.isEmpty ? 0 : Self.overhead + entriesSize) }
   /// The part of `size` that entries and vacant positions use.
-  var entriesSize: Int { bytes.count + Self.offsetSize * offsets.count }
+  private var entriesSize: Int { bytes.count + Self.offsetSize * offsets.count }
+  /// The number of bytes of the entries.
+  var usedByteCount: Int { bytes.count - Int(vacantByteCount) }
+  /// The part of `size` that is wasted.
+  var vacantSize: Int {
+    isVacant ? size : Int(vacantByteCount) + Self.offsetSize * (offsets.count - Int(entryCount))
+  }
   /// Whether all positions are vacant.
   var isVacant: Bool { entryCount == 0 }
 
@@ -81,6 +90,14 @@ extension EntryPage {
   /// Returns whether another entry fits in the page.
   func hasCapacity(for header: EntryHeader) -> Bool {
     offsets.count < Self.positionLimit && bytes.count + header.size(after: base) <= Self.sizeLimit
+  }
+
+  /// Returns the most bytes that this page would have with a later one's entries; nil if too many.
+  func byteCount(adding other: EntryPage) -> Int? {
+    let growth = Int(other.entryCount) * varintSize(other.base - base)
+    let count = bytes.count + other.usedByteCount + growth
+    let hasPositions = offsets.count + Int(other.entryCount) <= Self.positionLimit
+    return !isVacant && hasPositions && count <= Self.sizeLimit ? count : nil
   }
 
   /// Returns the first occupied position at or after `index`.
@@ -168,7 +185,7 @@ extension EntryPage {
 
   /// Appends a copy of the entry that `header` locates in `source`.
   mutating func append(_ header: EntryHeader, _ source: Span<UInt8>) {
-    beginEntry(header.version)
+    beginEntry(header)
     let content = header.content
     bytes.append(addingCapacity: content.count) { output in
       for index in content { output.append(source[index]) }
@@ -177,18 +194,19 @@ extension EntryPage {
 
   /// Appends a copy of an entry.
   mutating func append(_ entry: StoredEntry) {
-    beginEntry(entry.version)
+    beginEntry(entry.header)
     bytes.append(contentsOf: entry.content)
   }
 
-  private mutating func beginEntry(_ version: Version) {
+  private mutating func beginEntry(_ header: EntryHeader) {
     precondition(
       offsets.count < Self.positionLimit && bytes.count < Self.sizeLimit,
       "a page is full"
     )
     offsets.append(UInt16(bytes.count))
     entryCount += 1
-    bytes.appendVarint(version - base)
+    if header.isDeleted { tombstoneCount += 1 }
+    bytes.appendVarint(header.version - base)
   }
 
   /// Marks a position as vacant and returns the entry's share of ``entriesSize``.
@@ -196,17 +214,11 @@ extension EntryPage {
     precondition(!isVacant(index), "place \(index) is vacant")
     let end = index + 1 < offsets.count ? start(of: index + 1) : bytes.count
     let size = end - start(of: index) + Self.offsetSize
+    vacantByteCount += UInt32(end - start(of: index))
+    if tombstoneCount > 0, isDeleted(index) { tombstoneCount -= 1 }
     offsets[index] |= Self.vacantBit
     entryCount -= 1
     return size
-  }
-
-  /// Removes all entries and frees their memory.
-  mutating func removeAll() {
-    bytes = []
-    capacity = 0
-    offsets = []
-    entryCount = 0
   }
 
   /// Throws if the entries are out of order or do not fill the page exactly.
@@ -227,6 +239,8 @@ extension EntryPage {
     }
     try require(end == bytes.count, "entries end at \(end) of \(bytes.count)")
     try require(entryCount == offsets.indices.count { !isVacant($0) }, "counts differ")
+    let deletedCount = offsets.indices.count { !isVacant($0) && isDeleted($0) }
+    try require(vacant == vacantSize && deletedCount == tombstoneCount, "sums differ")
     return vacant
   }
 }

@@ -2,56 +2,31 @@ import GrapevineHashing
 
 /// A hash table that maps each key to the position of its entry in an ``EntryLog``.
 ///
-/// It uses open addressing with linear probing. The hash is SipHash with a secret key, so a peer
-/// can't choose keys that collide.
+/// It grows and shrinks by one small segment at a time (linear hashing; Litwin, 1980). So no change
+/// visits all keys, and copies share the unchanged segments. The hash is SipHash with a secret key,
+/// so a peer can't choose keys that collide.
 struct KeyTable: Sendable {
   private let hash: SipHash
-  private var cells: PagedArray<Cell> = PagedArray()
-  /// The number of cells that are occupied or marked as removed.
-  private var usedCount = 0
+  /// The first segment is apart, so that a small table takes one allocation.
+  private var head: KeySegment = KeySegment()
+  private var tail: [KeySegment] = []
+  private var counts: (keys: UInt32, cells: UInt32) = (0, 0)
 
-  /// An entry's position, and 32 bits of its key's hash.
-  ///
-  /// With the hash bits, the table can skip other keys or grow without reading keys from the log.
-  private struct Cell: Sendable {
-    var tag: UInt32
-    /// The position plus one; zero marks an empty cell, and `UInt32.max` a removed one.
-    var encodedPosition: UInt32
-
-    static let empty = Cell(tag: 0, encodedPosition: 0)
-    static let removed = Cell(tag: 0, encodedPosition: .max)
-
-    init(tag: UInt32, encodedPosition: UInt32) {
-      self.tag = tag
-      self.encodedPosition = encodedPosition
-    }
-
-    init(tag: UInt32, _ position: EntryLog.Position) {
-      self.init(tag: tag, encodedPosition: position.rawValue + 1)
-    }
-
-    var isEmpty: Bool { encodedPosition == 0 }
-    var isRemoved: Bool { encodedPosition == .max }
-    var position: EntryLog.Position { EntryLog.Position(rawValue: encodedPosition - 1) }
-  }
-
-  private static let minimumSize = 8
+  /// The average number of keys in a segment.
+  private static var load: ClosedRange<Int> { 160...640 }
 
   init(hash: SipHash) {
     self.hash = hash
   }
 
+  var count: Int { Int(counts.keys) }
   /// The memory in use, in bytes.
-  var footprint: Int { MemoryLayout<Cell>.stride * cells.count }
+  var footprint: Int { MemoryLayout<KeySegment.Cell>.stride * Int(counts.cells) }
 
-  /// Returns whether the table is far larger than `count` keys need.
-  func isSparse(for count: Int) -> Bool { cells.count > 16 * count + 2 * Self.minimumSize }
-}
-
-extension KeyTable {
   func find(_ key: Span<UInt8>, _ range: Range<Int>, in log: EntryLog) -> EntryLog.Position? {
-    guard cells.count > 0 else { return nil }
-    return probe(for: key, range, tag(of: key, range), in: log).position
+    guard count > 0 else { return nil }
+    let tag = tag(of: key, range)
+    return self[segment(of: tag)].find(tag) { log.hasKey(key, range, at: $0) }
   }
 
   /// Maps a key to `position` in `log`, and returns the key's previous position, if any.
@@ -61,84 +36,74 @@ extension KeyTable {
     _ position: EntryLog.Position,
     in log: EntryLog
   ) -> EntryLog.Position? {
-    let cell = Cell(tag: tag(of: key, range), position)
-    if cells.count == 0 { grow(for: log.entryCount) }
-    let (index, previous) = probe(for: key, range, cell.tag, in: log)
-    cells[index] = cell
-    if previous == nil { usedCount += 1 }
-    if usedCount * 4 > cells.count * 3 { grow(for: log.entryCount) }
-    return previous
+    let cell = KeySegment.Cell(tag: tag(of: key, range), position: position)
+    let previous = change(segment(of: cell.tag)) { $0.put(cell) { log.hasKey(key, range, at: $0) } }
+    guard previous == nil else { return previous }
+    counts.keys += 1
+    if count > Self.load.upperBound * (tail.count + 1) { splitSegment() }
+    return nil
   }
 
-  /// Removes a key and returns its position.
-  mutating func remove(
-    _ key: Span<UInt8>,
-    _ range: Range<Int>,
-    in log: EntryLog
-  ) -> EntryLog.Position? {
-    guard cells.count > 0 else { return nil }
-    let (index, position) = probe(for: key, range, tag(of: key, range), in: log)
-    if position != nil { cells[index] = .removed }
-    return position
+  mutating func move(_ entry: StoredEntry, from old: EntryLog.Position, to new: EntryLog.Position) {
+    let cell = KeySegment.Cell(tag: tag(of: entry.bytes.span, entry.header.key), position: new)
+    _ = change(segment(of: cell.tag)) { $0.put(cell) { $0 == old } }
   }
 
-  /// Removes all keys and reserves capacity for `count` keys.
-  mutating func removeAll(reserving count: Int) {
-    cells = PagedArray()
-    usedCount = 0
-    guard count > 0 else { return }
-    var size = Self.minimumSize
-    while size < 2 * count { size *= 2 }
-    cells = PagedArray(repeating: .empty, count: size)
-  }
-
-  /// Rebuilds the table from `log`, whose keys must be unique.
-  mutating func rebuild(for log: EntryLog) {
-    removeAll(reserving: log.entryCount)
-    log.forEachPosition { position in
-      let entry = log[position]
-      insert(Cell(tag: tag(of: entry.bytes.span, entry.header.key), position))
-    }
-  }
-
-  private mutating func grow(for count: Int) {
-    let old = cells
-    removeAll(reserving: count)
-    for index in 0..<old.count {
-      let cell = old[index]
-      if !cell.isEmpty, !cell.isRemoved { insert(cell) }
-    }
-  }
-
-  @inline(__always)
-  private mutating func insert(_ cell: Cell) {
-    let mask = cells.count - 1
-    var index = Int(cell.tag) & mask
-    while !cells[index].isEmpty { index = (index + 1) & mask }
-    cells[index] = cell
-    usedCount += 1
-  }
-
-  /// Returns a key's cell and its position in `log`, or the empty cell that the key would take.
-  @inline(__always)
-  private func probe(
-    for key: Span<UInt8>,
-    _ range: Range<Int>,
-    _ tag: UInt32,
-    in log: EntryLog
-  ) -> (index: Int, position: EntryLog.Position?) {
-    let mask = cells.count - 1
-    var index = Int(tag) & mask
-    while case let cell = cells[index], !cell.isEmpty {
-      if cell.tag == tag, !cell.isRemoved, log.hasKey(key, range, at: cell.position) {
-        return (index, cell.position)
-      }
-      index = (index + 1) & mask
-    }
-    return (index, nil)
+  mutating func remove(_ entry: StoredEntry, at position: EntryLog.Position) {
+    let cell = KeySegment.Cell(tag: tag(of: entry.bytes.span, entry.header.key), position: position)
+    change(segment(of: cell.tag)) { $0.remove(cell) }
+    counts.keys -= 1
+    if count < Self.load.lowerBound * tail.count { mergeLastSegment() }
   }
 
   private func tag(of key: Span<UInt8>, _ range: Range<Int>) -> UInt32 {
     UInt32(truncatingIfNeeded: hash.hash(key, range))
+  }
+}
+
+// MARK: Segments
+
+extension KeyTable {
+  /// The highest bit of a segment's index, which tells the last segment from its sibling.
+  private var splitBit: Int { 1 &<< (Int.bitWidth - 1 - tail.count.leadingZeroBitCount) }
+
+  @inline(__always)
+  private func segment(of tag: UInt32) -> Int {
+    guard !tail.isEmpty else { return 0 }
+    let index = Int(tag) & (2 * splitBit - 1)
+    return index > tail.count ? index - splitBit : index
+  }
+
+  @inline(__always)
+  private mutating func change<Result>(_ index: Int, _ body: (inout KeySegment) -> Result) -> Result
+  {
+    counts.cells -= UInt32(self[index].cells.count)
+    defer { counts.cells += UInt32(self[index].cells.count) }
+    return body(&self[index])
+  }
+
+  private subscript(index: Int) -> KeySegment {
+    @inline(__always) get { index == 0 ? head : tail[index - 1] }
+    @inline(__always) _modify {
+      if index == 0 { yield &head } else { yield &tail[index - 1] }
+    }
+  }
+
+  private mutating func splitSegment() {
+    tail.append(KeySegment())
+    let bit = splitBit
+    let cells = self[tail.count - bit].cells
+    for index in [tail.count - bit, tail.count] {
+      change(index) {
+        $0 = KeySegment(cells.map { Int($0.tag) & bit == index & bit ? $0 : .empty })
+      }
+    }
+  }
+
+  private mutating func mergeLastSegment() {
+    let cells = change(tail.count) { exchange(&$0, with: KeySegment()).cells }
+    change(tail.count - splitBit) { $0 = KeySegment($0.cells + cells) }
+    tail.removeLast()
+    tail.releaseSpareCapacity()
   }
 }

@@ -3,8 +3,8 @@ import GrapevineHashing
 /// The storage behind a ``VersionedState``: its entries, key index and compaction bound.
 ///
 /// A log stores the entries in ascending version order, and a hash table finds them by key.
-/// Overwriting an entry leaves a vacant position, and the log is rewritten when most of it is
-/// vacant, so each change costs amortized O(1).
+/// Overwriting an entry leaves a vacant position, and later changes repack the log a little at a
+/// time.
 struct StateContent: Sendable {
   var compacted: Version = 0
   var horizon: Version = 0
@@ -30,39 +30,23 @@ struct StateContent: Sendable {
 }
 
 extension StateContent {
-  /// The version of the median tombstone; the lower median if their number is even.
-  ///
-  /// - Complexity: O(log(entries)), plus the entries skipped. If ``adopt(compacted:)`` follows each
-  ///   call, an entry is visited only twice.
-  var medianTombstone: Version? {
-    var remaining = (tombstoneCount + 1) / 2
-    guard remaining > 0 else { return nil }
-    var position = log.first(after: tombstoneFloor)
-    while let current = position {
-      if log.isDeleted(current) { remaining -= 1 }
-      if remaining == 0 { return log[current].version }
-      position = log.next(after: current)
-    }
-    return nil
-  }
-
   mutating func put(_ entry: StoredEntry) {
     addToIndex(log.append(entry), entry.header, entry.bytes.span)
-    rewriteIfNeeded()
+    repackIfNeeded()
   }
 
   /// Stores the entry that `header` locates in `bytes`.
   mutating func put(_ header: EntryHeader, _ bytes: Span<UInt8>) {
     addToIndex(log.append(header, bytes), header, bytes)
-    rewriteIfNeeded()
+    repackIfNeeded()
   }
 
   /// Removes a key and returns its entry.
   mutating func remove(_ key: Span<UInt8>, _ range: Range<Int>) -> StoredEntry? {
-    guard let position = table.remove(key, range, in: log) else { return nil }
+    guard let position = table.find(key, range, in: log) else { return nil }
     let removed = log[position]
-    vacate(position)
-    rewriteIfNeeded()
+    remove(removed, at: position)
+    repackIfNeeded()
     return removed
   }
 
@@ -75,18 +59,16 @@ extension StateContent {
     guard tombstoneCount > 0, bound > tombstoneFloor else { return }
     var position = log.first(after: tombstoneFloor)
     tombstoneFloor = bound
-    while let current = position {
+    while let current = log.firstTombstone(from: position) {
       position = log.next(after: current)
-      guard log.isDeleted(current) else { continue }
       let entry = log[current]
       guard entry.version <= bound else {
         tombstoneFloor = entry.version - 1
         break
       }
-      _ = table.remove(entry.bytes.span, entry.header.key, in: log)
-      vacate(current)
+      remove(entry, at: current)
     }
-    rewriteIfNeeded()
+    repackIfNeeded()
   }
 
   /// Keeps only the entries that satisfy `isKept`, then appends `added`.
@@ -96,19 +78,18 @@ extension StateContent {
     var position = log.first()
     while let current = position {
       position = log.next(after: current)
-      if !isKept(log[current]) { log.vacate(current) }
+      if case let entry = log[current], !isKept(entry) { remove(entry, at: current) }
     }
+    let lastKept = log.lastPosition
     log.append(contentsOf: added)
-    table.removeAll(reserving: log.entryCount)
-    tombstoneCount = 0
     tombstoneFloor = 0
-    position = log.first()
+    position = lastKept.map(log.next(after:)) ?? log.first()
     while let current = position {
       let entry = log[current]
       addToIndex(current, entry.header, entry.bytes.span)
       position = log.next(after: current)
     }
-    rewriteIfNeeded()
+    repackIfNeeded()
   }
 
   /// Maps a new entry's key to `position`, and removes the key's previous entry.
@@ -121,15 +102,18 @@ extension StateContent {
     if let previous = table.replace(bytes, header.key, position, in: log) { vacate(previous) }
   }
 
+  private mutating func remove(_ entry: StoredEntry, at position: EntryLog.Position) {
+    table.remove(entry, at: position)
+    vacate(position)
+  }
+
   private mutating func vacate(_ position: EntryLog.Position) {
     if log.isDeleted(position) { tombstoneCount -= 1 }
     log.vacate(position)
   }
 
-  private mutating func rewriteIfNeeded() {
-    guard log.needsRewrite || table.isSparse(for: log.entryCount) else { return }
-    log.rewrite()
-    table.rebuild(for: log)
+  private mutating func repackIfNeeded() {
+    if log.needsRepacking { log.repack { table.move($0, from: $1, to: $2) } }
   }
 }
 
@@ -137,6 +121,7 @@ extension StateContent: SelfVerifying {
   /// Throws if the counts, entry order or key table are inconsistent; O(entries).
   func verifyInvariants() throws(BrokenInvariant) {
     try log.verifyInvariants()
+    try require(table.count == log.entryCount, "\(table.count) keys for \(log.entryCount) entries")
     var tombstones = 0
     var broken: String?
     log.forEachPosition { current in

@@ -27,8 +27,6 @@ package struct VersionedState: Sendable {
   /// omitted their old entries, and the new ones have not arrived yet.
   package var horizon: Version { content.horizon }
   package var tombstoneCount: Int { content.tombstoneCount }
-  /// The version of the median tombstone, or nil if there are no tombstones.
-  package var medianTombstone: Version? { content.medianTombstone }
   /// The member's zone, as ``readZone()`` has found it.
   package var zone: String? { content.zone }
   var log: EntryLog { content.log }
@@ -104,8 +102,6 @@ extension VersionedState {
   }
 
   /// Drops all tombstones with versions up to `bound`.
-  ///
-  /// - Complexity: O(entries).
   package mutating func compact(upTo bound: Version) {
     adopt(compacted: bound)
   }

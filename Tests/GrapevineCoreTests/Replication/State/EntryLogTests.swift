@@ -54,7 +54,7 @@ import Testing
         case 14:
           copies.append((log, naive.map(\.entry)))
         default:
-          log.rewrite()
+          log.repack { _, _, _ in }
           naive = zip(Self.places(of: log), naive).map { ($0, $1.entry) }
         }
         log.checkInvariants()
@@ -149,18 +149,43 @@ import Testing
     #expect(Self.content(of: first) == all)
   }
 
-  @Test func `a log needs a rewrite when more than half of its memory is wasted`() {
+  @Test func `a large log is repacked a few pages at a time, and stays small`() {
+    var (log, random) = (EntryLog(), Xoshiro256(seed: 1))
+    var places: [Version: EntryLog.Position] = [:]
+    var versions: [Version] = Array(1...2_000)
+    for version in versions { places[version] = log.append(Self.entry(ofSize: 500, at: version)) }
+    var (mostMoves, largest): (Int, Int) = (0, 0)
+    for version: Version in 2_001...12_000 {
+      places[version] = log.append(Self.entry(ofSize: 500, at: version))
+      let old = exchange(&versions[random.index(2_000)], with: version)
+      if let place = places.removeValue(forKey: old) { log.vacate(place) }
+      largest = max(largest, log.footprint)
+      guard log.needsRepacking else { continue }
+      var moveCount: Int = 0
+      log.repack { entry, _, new in (places[entry.version], moveCount) = (new, moveCount + 1) }
+      mostMoves = max(mostMoves, moveCount)
+      let sought = versions[random.index(2_000)]
+      #expect(log.first(after: sought - 1) == places[sought])
+    }
+    log.checkInvariants()
+    #expect(Self.content(of: log).map(\.version) == versions.sorted())
+    #expect(1...2 * Self.pageSize / 500 ~= mostMoves && largest < 2_000 * 500 * 5 / 2)
+  }
+
+  @Test func `a log needs repacking when more than half of its memory is wasted`() {
     var log = EntryLog()
     let places = (1...90).map { log.append(Self.entry(ofSize: 100, at: $0)) }
     // Keep the page's last entry, so that the page is not freed.
     for place in places.prefix(45) { log.vacate(place) }
-    #expect(!log.needsRewrite)
+    #expect(!log.needsRepacking)
     for place in places[45..<50] { log.vacate(place) }
-    #expect(log.needsRewrite)
+    #expect(log.needsRepacking)
     let content = Self.content(of: log)
     let before = log.footprint
-    log.rewrite()
+    log.repack { _, _, _ in }
     log.checkInvariants()
-    #expect(!log.needsRewrite && log.footprint < before * 2 / 3 && Self.content(of: log) == content)
+    #expect(
+      !log.needsRepacking && log.footprint < before * 2 / 3 && Self.content(of: log) == content
+    )
   }
 }

@@ -168,6 +168,10 @@ struct VersionedStateTests {
     }
     state.checkInvariants()
     #expect(state.liveCount == 10_000)
+    for index in 10..<count { _ = state.delete(key: "key \(index)") }
+    state.compact(upTo: state.version)
+    state.checkInvariants()
+    #expect(state.entryCount == 10 && state.footprint < 2_000)
   }
 
   @Test(.slow) func `memory does not grow when keys are repeatedly set, deleted and compacted`() {
