@@ -97,8 +97,6 @@ extension Node {
   public var id: MemberID { runtime.inspectEngine { engine, _ in engine.localID } }
 
   /// This node as a member, with its own entries.
-  ///
-  /// - Complexity: O(number of the node's entries).
   public var localMember: Member {
     runtime.inspectEngine { engine, now in engine.localMember(now: now) }
   }
@@ -108,21 +106,17 @@ extension Node {
   /// This node is one of them. Members that left or are down stay in the list until they expire.
   /// After ``close()`` the list no longer changes.
   ///
-  /// - Complexity: O(number of all members' entries).
-  public var members: [Member] { runtime.members() }
+  /// - Complexity: O(1), and O(log n) for each member that has changed since the last read.
+  public var members: [Member] { runtime.members(withEntries: true) }
 
   /// All members that the node knows, like ``members``, but without entries.
   ///
-  /// - Complexity: O(number of members).
-  public var memberSummaries: [Member] {
-    runtime.inspectEngine { engine, now in engine.memberSummaries(now: now) }
-  }
+  /// - Complexity: As ``members``.
+  public var memberSummaries: [Member] { runtime.members(withEntries: false) }
 
   /// The member `name` with its entries; nil if the node doesn't know it.
   ///
   /// White space around the name is ignored, here and in all methods that take a member's name.
-  ///
-  /// - Complexity: O(number of the member's entries).
   public func member(named name: String) -> Member? {
     runtime.inspectEngine { engine, now in engine.member(named: name, now: now) }
       ?? name.retryTrimmed { member(named: $0) }

@@ -3,13 +3,15 @@ internal import GrapevineTransport
 
 /// Drives an engine: feeds it input from the sockets and performs the I/O that it requests.
 ///
-/// There are two locks, and `table` is always acquired before `state`. The loop's thread holds
+/// The locks are acquired in the order `table`, `turnstile`, `state`. The loop's thread holds
 /// `table` for a whole turn. `state` is the engine's lock; it is held for at most one batch, and
 /// never during a system call. The thread that produced packets sends them after unlocking. Stream
 /// actions are queued in order for the loop.
 final class EngineDriver: Sendable {
   let state: Locked<State>
   let table: Locked<StreamTable>
+  /// Held by the one caller that waits for the engine or uses it.
+  private let turnstile: Locked<Void> = Locked(())
   let metrics = Locked(TransportMetrics())
   /// The queue of packets that the loop sends through tunnels; nil if packets go over UDP.
   let mailbox: TunnelMailbox?
@@ -55,13 +57,25 @@ extension EngineDriver {
     if state.withLock({ $0.hasEnded }) { loop.remove(id) }
   }
 
+  @inline(__always)
+  func withState<Result, Failure: Error>(
+    _ body: (inout State) throws(Failure) -> Result
+  ) throws(Failure) -> Result {
+    try turnstile.withLock { (_) throws(Failure) -> Result in try state.withLock(body) }
+  }
+
+  /// Lets a waiting caller go before the loop's next slice of work.
+  ///
+  /// A mutex isn't fair: the loop would have it again before that caller has woken up.
+  func yieldToCaller() { turnstile.withLock { _ in } }
+
   func withEngine<Result, Failure: Error>(
     on loop: EventLoop,
     _ body: (inout Engine, Instant) throws(Failure) -> Result
   ) throws(Failure) -> Result {
     var work = PendingWork()
     defer { perform(&work, on: loop) }
-    return try state.withLock { (state) throws(Failure) -> Result in
+    return try withState { (state) throws(Failure) -> Result in
       let now = MonotonicClock.now()
       defer { work = state.drainOutputs(at: now, on: loop) }
       return try body(&state.engine, now)
@@ -71,7 +85,7 @@ extension EngineDriver {
   func inspectEngine<Result, Failure: Error>(
     _ body: (borrowing Engine, Instant) throws(Failure) -> Result
   ) throws(Failure) -> Result {
-    try state.withLock { (state) throws(Failure) -> Result in
+    try withState { (state) throws(Failure) -> Result in
       try state.engine.lend(to: body, at: MonotonicClock.now())
     }
   }

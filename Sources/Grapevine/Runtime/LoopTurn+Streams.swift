@@ -222,10 +222,14 @@ extension LoopTurn {
     feed(bytes, on: stream)
   }
 
-  /// Feeds a stream's plaintext to the engine.
+  /// Feeds a stream's plaintext to the engine, about one frame at a time.
   mutating func feed(_ plain: Span<UInt8>, on stream: OpenStream) {
     inspectFirstBytes(plain, on: stream)
-    feed { engine, now in engine.streamReceived(stream.id, plain, now: now) }
+    for start in stride(from: 0, to: plain.count, by: FrameKind.payloadLimit) {
+      let range = start..<min(start + FrameKind.payloadLimit, plain.count)
+      driver.yieldToCaller()
+      feed { engine, now in engine.streamReceived(stream.id, plain.extracting(range), now: now) }
+    }
   }
 
   /// Makes one attempt to flush each stream that has queued bytes.
@@ -257,6 +261,7 @@ extension LoopTurn {
     if stream.shutdown == .none {
       let plainCount = stream.seal.recordWritten(written)
       if plainCount > 0 {
+        driver.yieldToCaller()
         feed { engine, now in engine.streamWrote(stream.id, plainCount, now: now) }
       }
     } else {

@@ -66,6 +66,7 @@ extension LoopTurn {
 
   /// Runs the engine's timers, which must not take unread answers for silence.
   mutating func runTimers() {
+    driver.yieldToCaller()
     feed { [polledAt = context.polledAt] engine, now in
       let delay = now.since(polledAt)
       if delay >= EngineDriver.latenessThreshold { engine.recordInputDelay(delay, now: now) }

@@ -9,6 +9,8 @@ package final class NodeRuntime: Sendable {
   package let boundEndpoint: Endpoint
   let loop: EventLoop
   let driver: EngineDriver
+  /// Held while one reader builds a list of members, so that others wait for its result.
+  private let listLock: Locked<Void> = Locked(())
 
   /// Binds the sockets and creates the engine; no I/O happens until `start`.
   ///
@@ -116,14 +118,38 @@ extension NodeRuntime {
     try driver.inspectEngine(body)
   }
 
-  /// Returns all members with their entries, and runs `body` atomically with that snapshot.
-  func members(_ body: () -> Void = {}) -> [Member] {
-    // The engine is a value type, so the list can be built from a copy, outside the lock.
-    let (engine, now) = inspectEngine { engine, now in
+  /// Returns a copy of the engine for long reads, and runs `body` atomically with making it.
+  func copyEngine(_ body: () -> Void = {}) -> (engine: Engine, now: Instant) {
+    inspectEngine { engine, now in
       body()
       return (copy engine, now)
     }
+  }
+
+  /// Returns all members with their entries, and runs `body` atomically with that snapshot.
+  func members(_ body: () -> Void) -> [Member] {
+    let (engine, now) = copyEngine(body)
     return engine.members(now: now)
+  }
+
+  /// Returns all members from the engine's cache, or builds the list outside the engine's lock.
+  func members(withEntries: Bool) -> [Member] {
+    func cached() -> [Member]? {
+      driver.withState {
+        $0.engine.cachedMembers(withEntries: withEntries, now: MonotonicClock.now())
+      }
+    }
+    if let members = cached() { return members }
+    return listLock.withLock { _ in
+      if let members = cached() { return members }
+      let now = MonotonicClock.now()
+      let members = driver.withState { state in
+        state.engine.beginCachingMembers(withEntries: withEntries, now: now)
+        return state.engine
+      }.members(withEntries: withEntries, now: now)
+      driver.withState { $0.engine.finishCaching(members, withEntries: withEntries) }
+      return members
+    }
   }
 
   /// The address that the node currently advertises.

@@ -6,6 +6,9 @@ extension Engine {
       ? .minority : .connected
   }
 
+  /// Returns whether the node takes no locks without a lease, because most members don't answer it.
+  package func waitsInMinority(now: Instant) -> Bool { now < locks.minority.endsAt }
+
   /// Why the node still searches; nil if it doesn't.
   package var searchObstacle: SearchObstacle? { joins.search.obstacle(node) }
 

@@ -49,6 +49,8 @@ extension Engine {
 
   /// The wrapping sum of all members' hashes; engines with equal fingerprints have the same state.
   package var fingerprint: UInt64 { node.members.fingerprint }
+  /// A counter that increases whenever a member comes or goes, or changes address, state or zone.
+  package var membershipChanges: UInt64 { node.members.membershipChanges }
   package var memberCount: Int { node.members.count }
   package var liveMemberCount: Int { node.members.liveCount }
   /// The number of live members, excluding this node.
@@ -57,23 +59,11 @@ extension Engine {
   /// The memory used by all members' keys, values and bookkeeping, in bytes.
   package var stateSize: Int { node.members.footprint }
 
-  /// All known members with their entries, sorted by name.
-  ///
-  /// - Complexity: O(n log(n)) in the number of members.
-  package func members(now: Instant) -> [Member] {
-    sortedMembers(now: now, withEntries: true)
-  }
-
-  /// All known members without entries, sorted by name.
-  package func memberSummaries(now: Instant) -> [Member] {
-    sortedMembers(now: now, withEntries: false)
-  }
-
-  package func member(named name: String, now: Instant) -> Member? {
+  package func member(named name: String, withEntries: Bool = true, now: Instant) -> Member? {
     guard let key = node.members.key(named: name), let slot = node.members.slot(of: key) else {
       return nil
     }
-    return makeMember(slot, now: now, withEntries: true)
+    return makeMember(slot, now: now, withEntries: withEntries)
   }
 
   package func localMember(now: Instant) -> Member {
@@ -125,17 +115,6 @@ extension Engine {
     return node.members.status(slot).suspectedBy.compactMap { observer in
       node.members.slot(of: observer).map { node.members.id(inSlot: $0) }
     }
-  }
-
-  private func sortedMembers(now: Instant, withEntries: Bool) -> [Member] {
-    var order = (0..<node.members.count).map {
-      (name: NamePrefix(node.members.id(inSlot: $0).name), slot: $0)
-    }
-    order.sort {
-      $0.name == $1.name
-        ? node.members.id(inSlot: $0.slot) < node.members.id(inSlot: $1.slot) : $0.name < $1.name
-    }
-    return order.map { makeMember($0.slot, now: now, withEntries: withEntries) }
   }
 
   /// The maximum length of a decimal weight that is parsed, in bytes.

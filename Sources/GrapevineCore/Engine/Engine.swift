@@ -138,6 +138,7 @@ extension Engine {
     node.pingTimes.decay()
     node.connections.beginRound(interval: node.interval)
     for key in node.expireMembers() { forgetMember(key) }
+    node.members.updateCachedLists { $0.beginRound() }
     heartbeats.recordMemberCount(node.members.count)
     if !locks.isInUse { locks.minority.forgetOldLosses(now: node.clock) }
     inquiries.expireRelays(&node)

@@ -110,7 +110,8 @@ extension Node {
   ///
   /// - Complexity: O(members × log members + entries of this node that some member lacks).
   public var metrics: NodeMetrics {
-    let report = runtime.inspectEngine { engine, now in engine.report(now: now) }
+    let (engine, now) = runtime.copyEngine()
+    let report = engine.report(now: now)
     return NodeMetrics(
       id: report.id,
       address: report.endpoint,

@@ -20,7 +20,7 @@ struct ClusterView {
 
   init(of node: Node) {
     rings = node.hub.rings?.rings(at: node.peerPublisher.changeCount, node.runtime) ?? []
-    (engine, now) = node.runtime.inspectEngine { engine, now in (copy engine, now) }
+    (engine, now) = node.runtime.copyEngine()
     report = engine.report(now: now)
     peers = Dictionary(report.peers.map { ($0.id, $0) }) { first, _ in first }
   }

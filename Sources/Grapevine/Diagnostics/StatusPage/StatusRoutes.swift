@@ -76,7 +76,7 @@ struct StatusRoutes: Sendable {
       return "the node doesn't vote in “\(ring)” yet"
     }
     let services = node.services.withLock { Array($0) }
-    if !services.isEmpty, node.runtime.inspectEngine({ $0.report(now: $1).locks.isInMinority }) {
+    if !services.isEmpty, node.runtime.inspectEngine({ $0.waitsInMinority(now: $1) }) {
       return "most members don't answer"
     }
     if let ring = services.first(where: { !$0.canServe }) {

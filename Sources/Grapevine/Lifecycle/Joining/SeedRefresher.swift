@@ -289,7 +289,7 @@ extension SeedRefresher {
 
   private func contactUnknown(among endpoints: Set<Endpoint>, _ contact: FirstContact?) {
     guard !endpoints.isEmpty, let (runtime, hub) = state.withLock({ $0.node }) else { return }
-    let members = runtime.inspectEngine { engine, now in engine.memberSummaries(now: now) }
+    let members = runtime.members(withEntries: false)
     let live = members.filter(\.isLive).map(\.address)
     let known = state.withLock { $0.excludedEndpoints(at: MonotonicClock.now()) }
       .union(live + [runtime.boundEndpoint])

@@ -85,7 +85,7 @@ extension Node {
     timeout: Duration = .seconds(10),
     whenFull: WhenFull = .wait
   ) async throws(NodeError) -> Answers {
-    let names = recipients.choose(from: runtime.members())
+    let names = recipients.choose(from: members)
     var call = Outgoing(payload.payloadBytes, on: topic, to: .group(names), timeout, whenFull)
     let (ticket, span) = (hub.messages.makeTicket(), sender.startSpan(for: &call))
     let pending = PendingCall(ticket: ticket, byteLimit: watcherQueueByteLimit, span: span)

@@ -7,7 +7,7 @@ extension Node {
   ///
   /// The list includes viewers, although they own no keys.
   ///
-  /// - Complexity: O(n log(n)) in the number of members.
+  /// - Complexity: O(1), and O(n) for the first read after the list has changed.
   public var shardMembers: [Peer] { peerPublisher.snapshot().peers }
 
   /// The node's role in placement: `viewer`, `participant` or `terminating`.

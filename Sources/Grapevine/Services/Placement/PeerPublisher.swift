@@ -20,6 +20,8 @@ final class PeerPublisher: Sendable {
     var observers = ObjectList<PeerSubscriber>()
     /// The snapshot that was last delivered to the observers.
     var lastDelivered: Snapshot?
+    /// The last snapshot, and the engine's own count of changes at that time.
+    var cached: (snapshot: Snapshot, membershipChanges: UInt64)?
     var notifyingThread: UInt?
     var isClosed = false
   }
@@ -42,8 +44,6 @@ final class PeerPublisher: Sendable {
       state.runtime = runtime
       state.delivery = delivery
     }
-    let first = snapshot()
-    state.withLock { $0.lastDelivered = first }
   }
 
   /// The number of times that the peers have changed.
@@ -51,14 +51,16 @@ final class PeerPublisher: Sendable {
 
   /// Returns the current peers, sorted by the bytes of their names.
   func snapshot() -> Snapshot {
-    let runtime = state.withLock { $0.runtime }
+    let (runtime, cached) = state.withLock { ($0.runtime, $0.cached) }
     guard let runtime else { return Snapshot(peers: [], changeCount: changeCount) }
-    return runtime.inspectEngine { engine, now in
-      Snapshot(
-        peers: engine.memberSummaries(now: now).compactMap(\.peer),
-        changeCount: changeCount
-      )
+    let counts = runtime.inspectEngine { engine, _ in (changeCount, engine.membershipChanges) }
+    if let cached, (cached.snapshot.changeCount, cached.membershipChanges) == counts {
+      return cached.snapshot
     }
+    let peers = runtime.members(withEntries: false).compactMap(\.peer)
+    let snapshot = Snapshot(peers: peers, changeCount: counts.0)
+    state.withLock { $0.cached = (snapshot, counts.1) }
+    return snapshot
   }
 
   /// Records a change of the peers; must be called under the engine's lock.

@@ -79,7 +79,7 @@ public struct Member: Sendable, Hashable, Codable {
   /// The member's encryption mode and key IDs; nil if the member has no encryption keys.
   public let sealing: MemberSealing?
   /// The time until this node drops the member; nil while the member is live.
-  public let expiry: Duration?
+  public internal(set) var expiry: Duration?
   /// Whether the member is the node that produced this snapshot.
   public let isSelf: Bool
   private let content: MemberEntries

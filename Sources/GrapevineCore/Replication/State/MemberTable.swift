@@ -15,6 +15,8 @@ package struct MemberTable: Sendable {
 
   /// Whether this node has reported reaching `memberLimit`; reset whenever a member expires.
   var hasReportedLimit = false
+  /// At most one list with entries, and one without.
+  var cachedLists: [CachedMemberList] = []
 
   private var store: MemberStore
   private(set) var order = MemberOrder()
@@ -203,6 +205,7 @@ extension MemberTable {
     fingerprint &+= store.contribution(count - 1, key: record.key)
     footprint += record.state.footprint
     membershipChanges += 1
+    if !cachedLists.isEmpty { outdateLists(at: count - 1) }
   }
 
   /// Removes a member and moves the last member into its slot.
@@ -210,6 +213,7 @@ extension MemberTable {
     guard let location = order.find(key) else { return nil }
     let slot = order[location].slot
     let record = store[slot]
+    if !cachedLists.isEmpty { outdateLists(at: slot) }
     names.remove(slot, in: store)
     order.remove(location, contribution: record.contribution)
     lists.remove(key, at: record.endpoint, isLive: record.isLive)
@@ -230,6 +234,7 @@ extension MemberTable {
     _ body: (inout MemberRecord) -> Result
   ) -> Result {
     let key = store.key(slot)
+    if !cachedLists.isEmpty { outdateLists(at: slot) }
     let before = store.contribution(slot, key: key)
     let result = store.update(slot) { record in
       let (endpoint, oldState) = (record.endpoint, record.status.state)
@@ -254,6 +259,19 @@ extension MemberTable {
     fingerprint &+= difference
     order.add(difference, toSumOf: key)
     return result
+  }
+
+  @inline(never)
+  private mutating func outdateLists(at slot: Int) {
+    let (key, name) = (store.key(slot), store.name(slot))
+    updateCachedLists { $0.recordChange(of: key, named: name) }
+  }
+
+  mutating func updateCachedLists(_ body: (inout CachedMemberList) -> Void) {
+    for index in cachedLists.indices.reversed() {
+      body(&cachedLists[index])
+      if !cachedLists[index].isWorthKeeping { cachedLists.remove(at: index) }
+    }
   }
 
   /// Records that a packet from the member arrived.

@@ -57,7 +57,7 @@ extension VersionedState {
 
   /// Returns the entry for `key`, which may be a tombstone.
   package func find(_ key: String) -> StoredEntry? {
-    let bytes = Array(key.utf8)
+    let bytes = key.utf8
     return find(bytes.span, 0..<bytes.count)
   }
 

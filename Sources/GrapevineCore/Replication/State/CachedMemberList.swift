@@ -1,0 +1,60 @@
+/// The list of members that the program last read, and which members have changed since.
+package struct CachedMemberList: Sendable {
+  let hasEntries: Bool
+  /// The members, sorted by name; empty while a reader builds the list.
+  var members: [Member] = []
+  /// The time from which the members' `expiry` counts.
+  private var time: Instant
+  private var changedKeys: Set<MemberKey> = []
+  private var changedNames: [String] = []
+  private var outdatedRoundCount: Int = 0
+
+  /// The number of changed members above which a reader builds a new list, outside the lock.
+  ///
+  /// In a very large cluster, an eighth of the members may change.
+  package static var changeLimit: Int { 256 }
+  /// The number of rounds for which an unread list keeps outdated entries in memory.
+  package static var roundLimit: Int { 20 }
+  private static var expiryPrecision: TimeAmount { .milliseconds(10) }
+
+  init(hasEntries: Bool, now: Instant) { (self.hasEntries, time) = (hasEntries, now) }
+
+  var isWorthKeeping: Bool {
+    changedNames.count <= max(Self.changeLimit, members.count / 8)
+      && outdatedRoundCount <= Self.roundLimit
+  }
+
+  mutating func recordChange(of key: MemberKey, named name: String) {
+    if changedKeys.insert(key).inserted { changedNames.append(name) }
+  }
+
+  mutating func beginRound() {
+    if !changedNames.isEmpty { outdatedRoundCount += 1 }
+  }
+
+  /// Counts down the departed members' time until expiry.
+  mutating func advance(to now: Instant, hasDeparted: Bool) {
+    guard now.since(time) >= Self.expiryPrecision else { return }
+    let elapsed = Duration(now.since(exchange(&time, with: now)))
+    guard hasDeparted else { return }
+    for index in members.indices {
+      if let expiry = members[index].expiry { members[index].expiry = max(.zero, expiry - elapsed) }
+    }
+  }
+
+  mutating func nextChangedName() -> String? {
+    guard !changedNames.isEmpty else { return nil }
+    (changedKeys, outdatedRoundCount) = ([], 0)
+    return changedNames.removeLast()
+  }
+
+  mutating func replace(_ name: String, with member: Member?) {
+    let index = members.indices.partitionPoint { members[$0].name.compareBytes(with: name) >= 0 }
+    switch (member, index < members.count && members[index].name.hasSameBytes(as: name)) {
+    case (let member?, true): members[index] = member
+    case (let member?, false): members.insert(member, at: index)
+    case (nil, true): members.remove(at: index)
+    case (nil, false): break
+    }
+  }
+}
