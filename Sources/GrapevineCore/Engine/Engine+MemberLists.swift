@@ -14,6 +14,9 @@ extension Engine {
     return order.map { makeMember($0.slot, now: now, withEntries: withEntries) }
   }
 
+  /// The names of all known members, in any order.
+  package var memberNames: [String] { (0..<memberCount).map { node.members.id(inSlot: $0).name } }
+
   /// All known members without entries, sorted by name.
   package func memberSummaries(now: Instant) -> [Member] { members(withEntries: false, now: now) }
 

@@ -7,8 +7,9 @@ import GrapevineCore
 /// number of insertions.
 ///
 /// Items are type-erased, because unspecialized generic code is several times slower.
+@usableFromInline
 struct ItemTree: Sendable {
-  typealias Item = any Sendable
+  @usableFromInline typealias Item = any AnyObject & Sendable
 
   fileprivate final class Content: Sendable {
     let children: [ItemTree]
@@ -24,7 +25,7 @@ struct ItemTree: Sendable {
 
   /// The position of the subtree's first item.
   private let position: ItemPosition
-  let count: Int
+  @usableFromInline let count: Int
   private let content: Content
 
   private init?(leaf change: Change) {
@@ -115,14 +116,48 @@ extension ItemTree {
 // MARK: Reading
 
 extension ItemTree {
+  @usableFromInline
   func item(at offset: Int) -> Item {
-    var offset = offset
-    for child in children {
-      if offset < child.count { return child.item(at: offset) }
-      offset -= child.count
-    }
-    guard let item else { preconditionFailure("an offset beyond a tree of \(count) items") }
+    let (leaves, index) = findLeaf(at: offset)
+    guard let item = leaves[index].item else { preconditionFailure("a leaf has no item") }
     return item
+  }
+
+  /// An in-order iterator that descends once for each run of leaves.
+  @usableFromInline
+  struct Scanner {
+    private let root: ItemTree?
+    private var leaves: [ItemTree] = []
+    private var index: Int = 0
+    private var offset: Int = 0
+
+    @usableFromInline
+    init(_ root: ItemTree?) { self.root = root }
+
+    @usableFromInline
+    mutating func next() -> Item? {
+      if index == leaves.count {
+        guard let root, offset < root.count else { return nil }
+        (leaves, index) = root.findLeaf(at: offset)
+        offset += leaves.count
+      }
+      index += 1
+      return leaves[index - 1].content.item
+    }
+  }
+
+  /// Returns the leaf at `offset` as an index among its siblings.
+  private func findLeaf(at offset: Int) -> (leaves: [ItemTree], index: Int) {
+    guard !isLeaf else { return ([self], 0) }
+    var (offset, children) = (offset, children)
+    while !children[0].isLeaf {
+      var index = 0
+      while offset >= children[index].count {
+        (offset, index) = (offset - children[index].count, index + 1)
+      }
+      children = children[index].children
+    }
+    return (children, offset)
   }
 
   /// Appends all items with `key` to `items`.
@@ -139,8 +174,8 @@ extension ItemTree {
     }
   }
 
-  /// An in-order iterator, implemented as a stack of the subtrees still to visit.
-  struct Cursor {
+  /// A stack of the subtrees still to visit, which lets a comparison skip some.
+  private struct Cursor {
     fileprivate var stack: [ItemTree]
 
     init(_ root: ItemTree?) { stack = root.map { [$0] } ?? [] }

@@ -18,7 +18,7 @@ extension LiveView {
   ///
   /// A snapshot never changes, and is cheap to keep. Reading an item by its index takes O(log n).
   public struct Snapshot: RandomAccessCollection, Sendable {
-    private let root: ItemTree?
+    @usableFromInline let root: ItemTree?
 
     /// Creates an empty snapshot, as a baseline for comparing with a view's first snapshot.
     public init() { root = nil }
@@ -28,12 +28,12 @@ extension LiveView {
     func isSame(as other: Snapshot) -> Bool { root?.identity == other.root?.identity }
 
     /// The index of the first item, always zero.
-    public var startIndex: Int { 0 }
+    @inlinable public var startIndex: Int { 0 }
     /// The number of items.
-    public var endIndex: Int { root?.count ?? 0 }
+    @inlinable public var endIndex: Int { root?.count ?? 0 }
 
     /// The item at an index.
-    public subscript(index: Int) -> Item {
+    @inlinable public subscript(index: Int) -> Item {
       guard let root, indices.contains(index) else {
         preconditionFailure("index \(index) is outside of a snapshot of \(count) items")
       }
@@ -51,7 +51,7 @@ extension LiveView {
     }
 
     /// All values; O(n).
-    public var values: [Value] { reduce(into: []) { $0.append($1.value) } }
+    @inlinable public var values: [Value] { reduce(into: []) { $0.append($1.value) } }
 
     /// All keys, without duplicates; O(n).
     public var keys: [String] {
@@ -69,23 +69,32 @@ extension LiveView {
     }
 
     /// Creates an iterator.
-    public func makeIterator() -> Iterator { Iterator(cursor: ItemTree.Cursor(root)) }
+    @inlinable public func makeIterator() -> Iterator { Iterator(root) }
 
     /// An iterator over the items.
     public struct Iterator: IteratorProtocol {
-      fileprivate var cursor: ItemTree.Cursor
+      @usableFromInline var scanner: ItemTree.Scanner
+
+      @inlinable init(_ root: ItemTree?) { scanner = ItemTree.Scanner(root) }
 
       /// The next item.
-      public mutating func next() -> Item? { cursor.next().map(Item.init) }
+      @inlinable public mutating func next() -> Item? { scanner.next().map(Item.init) }
     }
   }
 }
 
 extension LiveView.Item {
-  fileprivate init(_ stored: ItemTree.Item) {
-    guard let item = stored as? Self else { preconditionFailure("\(stored) is of another view") }
-    self = item
+  /// An item as a tree stores it.
+  @usableFromInline
+  final class Box: Sendable {
+    @usableFromInline let item: LiveView.Item
+
+    init(_ item: LiveView.Item) { self.item = item }
   }
+
+  /// Skips the check of the type, because only a view's own index fills its tree.
+  @inlinable
+  init(_ stored: ItemTree.Item) { self = unsafeDowncast(stored, to: Box.self).item }
 }
 
 extension LiveView.Item: Equatable where Value: Equatable {}

@@ -15,7 +15,8 @@ final class ViewFeed: Sendable {
 
   /// The keys of one member that must be reloaded.
   enum Change {
-    case keys(Set<NameKey>)
+    /// The sets may overlap; a single one would rehash all keys under the engine's lock.
+    case keys([Set<NameKey>])
     case everything
   }
 
@@ -70,10 +71,11 @@ final class ViewFeed: Sendable {
 extension ViewFeed.Change {
   /// Returns whether the change is new.
   fileprivate mutating func add(_ key: String?) -> Bool {
-    // Move the set out of `self` first, to avoid a copy-on-write.
-    guard case .keys(var keys) = exchange(&self, with: .everything) else { return false }
+    // Move the sets out of `self` first, to avoid a copy-on-write.
+    guard case .keys(var sets) = exchange(&self, with: .everything) else { return false }
     guard let key else { return true }
-    defer { self = .keys(keys) }
-    return keys.insert(NameKey(name: key)).inserted
+    defer { self = .keys(sets) }
+    if sets.last?.count ?? .max >= ViewFeed.spareLimit { sets.append([]) }
+    return sets[sets.count - 1].insert(NameKey(name: key)).inserted
   }
 }

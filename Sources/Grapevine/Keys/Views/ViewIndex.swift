@@ -37,7 +37,7 @@ package struct ViewIndex<Value: Sendable>: Sendable {
       do {
         let value = try decode(entry, member)
         let item = LiveView<Value>.Item(key: position.key, member: member, zone: zone, value: value)
-        return ItemTree.Change(item, at: position)
+        return ItemTree.Change(LiveView<Value>.Item.Box(item), at: position)
       } catch {
         return ItemTree.Change(nil, at: position)
       }

@@ -58,7 +58,12 @@ extension ViewRouter {
     }
   }
 
-  /// Returns the index of a member's keys, which all views share; call it under the engine's lock.
+  /// Drops an index that a reader may have created after its member had expired.
+  func removeIndex(of member: String) {
+    _ = state.withLock { $0.indexes.removeValue(forKey: NameKey(name: member)) }
+  }
+
+  /// Returns the index of a member's keys, which all views share.
   func index(of member: String) -> Locked<PrefixIndex> {
     state.withLock { state in
       let index = state.indexes[NameKey(name: member)] ?? Locked(PrefixIndex())

@@ -22,6 +22,9 @@ final class ViewSource<Value: Sendable>: Sendable {
   private let hub: NodeHub
   private let name: String
 
+  /// The most members that a reader looks up under the engine's lock.
+  private static var lockedReadLimit: Int { 64 }
+
   init(_ selection: ViewFeed.Selection, codec: Codec<Value>, node: Node) {
     (runtime, hub, name) = (node.runtime, node.hub, node.name)
     feed = ViewFeed(selection)
@@ -54,25 +57,16 @@ final class ViewSource<Value: Sendable>: Sendable {
 
   /// Applies the changes, and returns the reloaded members that have matching keys.
   private func catchUp(_ index: inout ViewIndex<Value>) -> [String] {
-    let updates = runtime.inspectEngine { engine, now in
-      var changes = feed.drainChanges()
-      if changes == nil {
-        let names = index.memberNames + engine.memberSummaries(now: now).map(\.name)
-        changes = Dictionary(names.map { (NameKey(name: $0), .everything) }) { first, _ in first }
-      }
-      var updates: [Update] = []
-      for (name, change) in changes ?? [:] {
-        updates.append(read(change, of: name.name, in: engine, now: now))
-      }
-      return updates
-    }
+    let updates = readUpdates(of: index)
     let decode: ViewIndex<Value>.Decode = {
       try self.decoder.decode($0.value, of: $0.key, from: $1)
     }
     var owners: [String] = []
     for update in updates {
       switch update {
-      case .unknown(let name): index.remove(name)
+      case .unknown(let name):
+        index.remove(name)
+        hub.views.removeIndex(of: name)
       case .changedKeys(let member, let find):
         guard member.isAvailable else { continue }
         index.apply(find(), of: member.id, in: member.zone, decode: decode)
@@ -90,6 +84,32 @@ final class ViewSource<Value: Sendable>: Sendable {
     return owners
   }
 
+  /// Reads a few changed members under the engine's lock, and many from a copy of the engine.
+  private func readUpdates(of index: ViewIndex<Value>) -> [Update] {
+    var changes: [NameKey: ViewFeed.Change]?
+    func readAll(in engine: borrowing Engine, now: Instant) -> [Update] {
+      if changes == nil {
+        let names = index.memberNames + engine.memberNames
+        changes = Dictionary(names.map { (NameKey(name: $0), .everything) }) { first, _ in first }
+      }
+      var updates: [Update] = []
+      for (name, change) in changes ?? [:] {
+        updates.append(read(change, of: name.name, in: engine, now: now))
+      }
+      return updates
+    }
+    var copied: (engine: Engine, now: Instant)?
+    let updates: [Update] = runtime.inspectEngine { engine, now in
+      changes = feed.drainChanges()
+      guard changes?.count ?? engine.memberCount > Self.lockedReadLimit else {
+        return readAll(in: engine, now: now)
+      }
+      copied = (copy engine, now)
+      return []
+    }
+    return copied.map { readAll(in: $0.engine, now: $0.now) } ?? updates
+  }
+
   /// Reads a member's changed entries.
   private func read(
     _ change: ViewFeed.Change,
@@ -101,7 +121,10 @@ final class ViewSource<Value: Sendable>: Sendable {
       let snapshot = engine.entrySnapshot(of: member.id)
     else { return .unknown(name: name) }
     switch (change, feed.selection) {
-    case (.keys(let keys), _): return .changedKeys(member) { keys.map { snapshot.entry($0.name) } }
+    case (.keys(let sets), _):
+      return .changedKeys(member) {
+        (sets.count == 1 ? sets[0] : Set(sets.joined())).map { snapshot.entry($0.name) }
+      }
     case (.everything, .key(let key)):
       let entry = engine.entry(key, of: name)
       return .allKeys(member) { entry.map { [$0] } ?? [] }
