@@ -8,6 +8,9 @@ protocol PlacementTable: Sendable {
   /// Builds the table for peers that are sorted by the bytes of their names.
   init(_ roster: Roster, _ settings: Settings)
 
+  /// Builds the same table, and may reuse the work on the peers that `previous` has.
+  init(_ roster: Roster, _ settings: Settings, after previous: Self)
+
   /// Normalizes the peers' weights, so that equivalent weights give the same fingerprint.
   static func shares(ofWeights weights: [Int], _ settings: Settings) -> [Int]
 
@@ -25,6 +28,9 @@ protocol PlacementTable: Sendable {
 }
 
 extension PlacementTable {
+  @usableFromInline
+  init(_ roster: Roster, _ settings: Settings, after previous: Self) { self.init(roster, settings) }
+
   @usableFromInline
   func forEachStableOwner(of key: UInt64, _ body: (Int) -> Bool) { forEachOwner(of: key, body) }
 }
@@ -54,8 +60,7 @@ final class PlacementStorage<Peer: ShardPeer, Table: PlacementTable>: Sendable {
   @usableFromInline let writers: [Peer]
   @usableFromInline let readTable: Table
   @usableFromInline let writeTable: Table
-  /// The number of readers and of writers in each zone.
-  @usableFromInline let zoneSizes: (read: [Int], write: [Int])
+  @usableFromInline let zones: (read: ZoneTable, write: ZoneTable)
 
   @inlinable
   init(readers: [Peer], writers: [Peer], readTable: Table, writeTable: Table) {
@@ -63,7 +68,7 @@ final class PlacementStorage<Peer: ShardPeer, Table: PlacementTable>: Sendable {
     self.writers = writers
     self.readTable = readTable
     self.writeTable = writeTable
-    zoneSizes = (ZoneSpread.sizes(readers), ZoneSpread.sizes(writers))
+    zones = (ZoneTable(readers), ZoneTable(writers))
   }
 }
 
@@ -80,12 +85,12 @@ extension Placement {
     for peer in all { roster.add(peer.name, peer.state, peer.weight) }
     var readers = all
     if let order = roster.normalize() { readers = order.map { all[$0] } }
-    let readTable = Table(roster, settings)
+    let readTable = Table(roster, settings, after: storage.readTable)
     var writers = readers
     var writeTable = readTable
     if let order = roster.keepWriters() {
       writers = order.map { readers[$0] }
-      writeTable = Table(roster, settings)
+      writeTable = Table(roster, settings, after: readTable)
     }
     storage = PlacementStorage(
       readers: readers,
@@ -154,13 +159,14 @@ extension Placement {
     for operation: ShardOperation,
     acrossZones: Bool
   ) throws(ShardingError) -> [Peer] {
-    let sizes = operation == .read ? storage.zoneSizes.read : storage.zoneSizes.write
-    guard acrossZones, var spread = ZoneSpread<Peer>(count: count, sizes: sizes) else {
+    let zones = operation == .read ? storage.zones.read : storage.zones.write
+    guard acrossZones, var spread = ZoneSpread(count: count, zones) else {
       return try owners(of: key, count: count, for: operation)
     }
-    let peers = peers(for: operation)
-    table(for: operation).forEachStableOwner(of: key.rawValue) { spread.offer(peers[$0]) }
-    return spread.owners
+    table(for: operation).forEachStableOwner(of: key.rawValue) {
+      spread.offer($0, in: zones.peerZones[$0])
+    }
+    return spread.owners(among: peers(for: operation))
   }
 
   @inlinable

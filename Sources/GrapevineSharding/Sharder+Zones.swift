@@ -10,13 +10,16 @@ extension Sharder {
     for operation: ShardOperation,
     acrossZones: Bool
   ) throws(ShardingError) -> [Peer] {
-    let sizes =
-      acrossZones ? ZoneSpread.sizes(peers.filter { $0.state.isEligible(for: operation) }) : []
-    guard var spread = ZoneSpread<Peer>(count: count, sizes: sizes) else {
+    let zones = ZoneTable(acrossZones ? peers.filter { $0.state.isEligible(for: operation) } : [])
+    guard var spread = ZoneSpread(count: count, zones) else {
       return try owners(of: key, count: count, for: operation)
     }
-    forEachOwner(of: key, for: operation) { spread.offer($0) }
-    return spread.owners
+    var offered: [Peer] = []
+    forEachOwner(of: key, for: operation) { peer in
+      offered.append(peer)
+      return zones.numbers[peer.zone].map { spread.offer(offered.count - 1, in: $0) } ?? true
+    }
+    return spread.owners(among: offered)
   }
 
   /// Returns the same owners as ``owners(of:count:for:acrossZones:)``, those in `zone` first.
@@ -24,6 +27,7 @@ extension Sharder {
   /// A `zone` of nil leaves the order unchanged.
   ///
   /// - Throws: As ``owners(of:count:for:)``.
+  @inlinable
   public func owners(
     of key: ShardKey,
     count: Int,

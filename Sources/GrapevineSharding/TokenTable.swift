@@ -17,12 +17,8 @@ struct TokenTable: Sendable {
   init(unsorted: [UInt64], owners unsortedOwners: [UInt32]) {
     precondition(unsorted.count == unsortedOwners.count, "a token without an owner")
     guard !unsorted.isEmpty else { return }
-    let bits = UInt64(max(1, Int.bitWidth - (unsorted.count - 1).leadingZeroBitCount))
-    shift = 64 - bits
-    var starts = [UInt32](repeating: 0, count: 1 << Int(bits) + 1)
-    for token in unsorted { starts[Int(token >> shift) + 1] += 1 }
-    for index in 1..<starts.count { starts[index] += starts[index - 1] }
-    directory = starts
+    buildDirectory(of: unsorted)
+    var starts = directory
     var placed = [UInt64](repeating: 0, count: unsorted.count)
     var placedOwners = [UInt32](repeating: 0, count: unsorted.count)
     for index in unsorted.indices {
@@ -35,6 +31,35 @@ struct TokenTable: Sendable {
     tokens = placed
     owners = placedOwners
     sortBuckets()
+  }
+
+  /// Merges two tables to one of `count` tokens; `newOwners` renumbers or drops the old owners.
+  init(merging old: TokenTable, as newOwners: [UInt32?], with added: TokenTable, count: Int) {
+    var merged = [UInt64](repeating: 0, count: count)
+    var mergedOwners = [UInt32](repeating: 0, count: count)
+    var (position, next) = (0, 0)
+    for (token, oldOwner) in zip(old.tokens, old.owners) {
+      guard let owner = newOwners[Int(oldOwner)] else { continue }
+      while next < added.count, (added.tokens[next], added.owners[next]) < (token, owner) {
+        (merged[position], mergedOwners[position]) = (added.tokens[next], added.owners[next])
+        (position, next) = (position + 1, next + 1)
+      }
+      (merged[position], mergedOwners[position]) = (token, owner)
+      position += 1
+    }
+    merged.replaceSubrange(position..., with: added.tokens[next...])
+    mergedOwners.replaceSubrange(position..., with: added.owners[next...])
+    (tokens, owners) = (merged, mergedOwners)
+    buildDirectory(of: merged)
+  }
+
+  private mutating func buildDirectory(of tokens: [UInt64]) {
+    let bits = UInt64(max(1, Int.bitWidth - (tokens.count - 1).leadingZeroBitCount))
+    shift = 64 - bits
+    var starts = [UInt32](repeating: 0, count: 1 << Int(bits) + 1)
+    for token in tokens { starts[Int(token &>> shift) + 1] += 1 }
+    for index in 1..<starts.count { starts[index] += starts[index - 1] }
+    directory = starts
   }
 
   var count: Int { tokens.count }

@@ -63,9 +63,14 @@ extension Benchmark {
         }
       },
       Benchmark("shard.replace.\(name)", times: replacements) {
-        var placed = try place()
-        let peers = peers()
-        return { count in for _ in 0..<count { placed.replacePeers(with: peers) } }
+        let (empty, peers) = (try make(), peers())
+        return { count in
+          loop(count) { _ in
+            var placed = empty
+            placed.replacePeers(with: peers)
+            return placed.eligibleCount(for: .read)
+          }
+        }
       },
     ]
   }

@@ -89,8 +89,8 @@ struct ShardWorkload {
 
   /// Returns the median milliseconds to replace all peers.
   private func replacementTime(_ empty: some Sharder<Shard.Peer>, _ peers: [Shard.Peer]) -> Double {
-    var placed = empty
     let times = (0..<25).map { _ in
+      var placed = empty
       let begin = MachineClock.now
       placed.replacePeers(with: peers)
       return MachineClock.now.duration(since: begin).milliseconds
