@@ -164,7 +164,7 @@ extension NodeHub: NodeRuntimeDelegate {
     state.withLock { state in
       switch event {
       case .member(let event):
-        for subscriber in state.subscribers { subscriber.queue.append(event) }
+        for case let subscriber? in state.subscribers.slots { subscriber.queue.append(event) }
         views.collect(event)
         if event.mayRemovePeer { state.callbacks.append(onPeerLost) }
         if event.mayChangePeers { peerPublisher.recordChange() }

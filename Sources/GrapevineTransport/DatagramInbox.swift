@@ -22,7 +22,7 @@ package final class DatagramInbox {
   private let messages: UnsafeMutableBufferPointer<grapevine_message>
 
   /// The number of datagrams in the batch.
-  package private(set) var count = 0
+  @exclusivity(unchecked) package private(set) var count = 0
 
   package init() {
     bytes = .allocate(capacity: Self.capacity * Self.slotStride)

@@ -12,10 +12,10 @@ package final class DatagramOutbox {
   private static let retainedCapacityLimit = 256 * 1_024
 
   /// The bytes of all datagrams, back to back.
-  private var arena: [UInt8] = []
+  @exclusivity(unchecked) private var arena: [UInt8] = []
   /// The buffer that `rewrite` writes the new datagrams to.
   private var spareArena: [UInt8] = []
-  private var entries: [(destination: Endpoint, end: Int)] = []
+  @exclusivity(unchecked) private var entries: [(destination: Endpoint, end: Int)] = []
 
   private let vectors: UnsafeMutablePointer<iovec>
   private let addresses: UnsafeMutablePointer<sockaddr_in6>

@@ -14,16 +14,14 @@ extension DeadlineHeap {
   /// The earliest deadline, `never` if there is none.
   package var earliest: Instant { nodes.first?.deadline ?? .never }
 
-  /// Returns whether this is the earliest deadline already; that takes no hashing.
-  func begins(with deadline: Instant, for client: ClientID) -> Bool {
-    nodes.first?.client == client && earliest == deadline
-  }
+  /// Returns whether a client has the earliest deadline; that takes no hashing.
+  func begins(with client: ClientID) -> Bool { nodes.first?.client == client }
 
   /// Sets or replaces a client's deadline; `never` removes it.
   ///
   /// - Complexity: O(log n).
   package mutating func set(_ deadline: Instant, for client: ClientID) {
-    guard let position = positions[client] else {
+    guard let position = begins(with: client) ? 0 : positions[client] else {
       guard deadline != .never else { return }
       nodes.append((deadline, client))
       positions[client] = nodes.count - 1
@@ -43,8 +41,12 @@ extension DeadlineHeap {
   ///
   /// - Complexity: O(log n).
   package mutating func removeDue(at now: Instant) -> ClientID? {
-    guard let first = nodes.first, first.deadline <= now else { return nil }
-    remove(at: 0)
+    guard let first = nodes.first, first.deadline <= now, first.deadline != .never else {
+      return nil
+    }
+    // The client keeps its node, because it is about to set its next deadline.
+    nodes[0].deadline = .never
+    siftDown(0)
     return first.client
   }
 

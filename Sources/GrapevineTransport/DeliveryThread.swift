@@ -81,10 +81,13 @@ extension DeliveryThread {
   private func deliver() {
     var batch: [Delivery] = []
     repeat {
-      batch.removeAll { !$0.runBatch() }
+      if !batch.isEmpty { batch.removeAll { !$0.runBatch() } }
       state.wait { (state) -> Void? in
-        batch += state.ready
-        state.ready.removeAll(keepingCapacity: true)
+        if batch.isEmpty {
+          swap(&batch, &state.ready)
+        } else {
+          batch += exchange(&state.ready, with: [])
+        }
         guard batch.isEmpty else { return () }
         guard state.shared == nil || state.lent.take() != nil else { return nil }
         // Under the lock, or the standby thread would spin on events that it may not handle.

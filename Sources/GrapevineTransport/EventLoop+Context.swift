@@ -13,13 +13,13 @@ extension EventLoop {
     /// The buffer for stream reads, shared by all clients.
     package let streamBuffer = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: 65_536)
     /// When the loop last asked which sockets are ready; what has arrived since may be unread.
-    package internal(set) var polledAt: Instant = MonotonicClock.now()
+    @exclusivity(unchecked) package internal(set) var polledAt: Instant = MonotonicClock.now()
 
     private let shared: Shared
-    private var slots: [Slot] = []
+    @exclusivity(unchecked) private var slots: [Slot] = []
     private var freeSlots: [Int] = []
-    private var clients: [ClientID: Client] = [:]
-    private var deadlines = DeadlineHeap()
+    @exclusivity(unchecked) private var clients: [ClientID: Client] = [:]
+    @exclusivity(unchecked) private var deadlines = DeadlineHeap()
 
     private struct Slot {
       var generation: UInt32 = 0
@@ -47,7 +47,7 @@ extension EventLoop {
 extension EventLoop.Context {
   /// Sets or replaces the client's deadline; `never` clears it.
   package func setDeadline(_ deadline: Instant, for client: ClientID) {
-    guard !deadlines.begins(with: deadline, for: client), clients[client] != nil else { return }
+    guard deadlines.begins(with: client) || clients[client] != nil else { return }
     deadlines.set(deadline, for: client)
   }
 

@@ -49,7 +49,7 @@ package final class Locked<Value>: @unchecked Sendable {
 
   @inline(__always)
   private static func check(_ code: CInt, _ operation: StaticString) {
-    precondition(code == 0, "\(operation) failed: \(code)")
+    if code != 0 { fail(operation, code) }
   }
 
   deinit {
@@ -118,4 +118,9 @@ extension Locked {
   func unlock() {
     Self.check(pthread_mutex_unlock(mutex), "pthread_mutex_unlock")
   }
+}
+
+@inline(never)
+private func fail(_ operation: StaticString, _ code: CInt) -> Never {
+  preconditionFailure("\(operation) failed: \(code)")
 }

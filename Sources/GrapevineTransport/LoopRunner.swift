@@ -8,11 +8,11 @@ final class LoopRunner {
   private let events: UnsafeMutableBufferPointer<epoll_event>
   private let streamEvents: UnsafeMutableBufferPointer<epoll_event>
   /// The number of client callbacks since the streams were last polled.
-  private var callbackCount = 0
+  @exclusivity(unchecked) private var callbackCount = 0
   private var commands: [LoopCommand] = []
-  private var hasOwner = true
+  @exclusivity(unchecked) private var hasOwner = true
   /// When the timer expires.
-  private var armedDeadline = Instant.never
+  @exclusivity(unchecked) private var armedDeadline = Instant.never
 
   /// The maximum number of events per iteration; further events wait for the next iteration.
   private static let eventLimit = 128

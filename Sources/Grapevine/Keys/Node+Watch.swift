@@ -7,7 +7,7 @@ extension Node {
   /// The returned members are a snapshot taken at the moment of subscription. The watcher's first
   /// event follows that snapshot, without a gap or a duplicate.
   ///
-  /// - Complexity: O(number of all members' entries).
+  /// - Complexity: O(n log(n)) in the number of members.
   @discardableResult
   public func watch(_ watcher: some Watcher) -> (members: [Member], token: WatchToken) {
     let subscriber = Subscriber(queue: makeQueue(), thread: loop.delivery) { watcher.receive($0) }
@@ -27,10 +27,10 @@ extension Node {
     _ body: @escaping @Sendable (Payload) -> Void,
     onMissed: @escaping @Sendable (_ count: Int, _ members: [Member]) -> Void = { _, _ in }
   ) -> WatchToken {
-    let queue = makeQueue(wantsEntries: kind.isAboutKeys) { kind.payload($0) != nil }
+    let queue = makeQueue(wantsEntries: kind.isAboutKeys, accepts: kind.includes)
     let subscriber = Subscriber(queue: queue, thread: loop.delivery) { notice in
       switch notice {
-      case .event(let event): if let payload = kind.payload(event) { body(payload) }
+      case .event(let event): kind.unpack(event, body)
       case .missed(let count, let members): onMissed(count, members)
       }
     }
@@ -40,7 +40,7 @@ extension Node {
 
   /// Returns every event about other members from now on, as an asynchronous sequence.
   ///
-  /// - Complexity: O(number of all members' entries), for the snapshot in ``EventStream/members``.
+  /// - Complexity: O(n log(n)) in the number of members, for the snapshot in ``EventStream/members``.
   public func events() -> EventStream {
     let subscriber = Subscriber(queue: makeQueue())
     let members = runtime.members { hub.add(subscriber) }

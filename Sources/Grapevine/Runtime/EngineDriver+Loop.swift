@@ -19,7 +19,7 @@ extension EngineDriver: EventLoopClient {
         throw error
       }
       state.withLock { $0.clientID = id }
-      return runLockedTurn(&table, in: context) { $0.feed { _, _ in } }
+      return runLockedTurn(table, in: context) { $0.feed { _, _ in } }
     }
     delegate?.deliver()
   }
@@ -93,23 +93,20 @@ extension EngineDriver {
 
   private func runTurn(in context: EventLoop.Context, _ body: (inout LoopTurn) -> Void) {
     let delegate = table.withLock { table in
-      table.sockets == nil ? nil : runLockedTurn(&table, in: context, body)
+      table.sockets == nil ? nil : runLockedTurn(table, in: context, body)
     }
     delegate?.deliver()
   }
 
   /// Runs `body` and its follow-up work; returns the delegate if it has events to deliver.
   private func runLockedTurn(
-    _ table: inout StreamTable,
+    _ table: StreamTable,
     in context: EventLoop.Context,
     _ body: (inout LoopTurn) -> Void
   ) -> (any NodeRuntimeDelegate)? {
-    // Move the table in and out: a copy would trigger copy-on-write of its dictionaries.
-    var turn = LoopTurn(self, context, consume table)
+    var turn = LoopTurn(self, context, table)
     body(&turn)
     turn.finishTurn()
-    let delegate = turn.delegate
-    table = (consume turn).table
-    return delegate
+    return turn.delegate
   }
 }

@@ -55,14 +55,15 @@ extension EngineDriver.State {
       delegate?.collect(event, now: now)
       work.delegate = delegate
     }
-    if case let version = engine.ownVersion, version != reportedVersion {
+    let (version, hasDatagrams) = engine.outputInPlace
+    if version != reportedVersion {
       if delegate?.collectOwnChanges(after: reportedVersion, in: engine) == true {
         work.delegate = delegate
       }
       reportedVersion = version
     }
     while let action = engine.nextStreamAction() { actions.append(action) }
-    guard engine.hasDatagrams else { return work }
+    guard hasDatagrams else { return work }
     let outbox = outbox()
     work.hasMorePackets = true
     while outbox.count < DatagramOutbox.batchSize {
@@ -86,7 +87,7 @@ extension EngineDriver.State {
     guard isRunning else { return EngineDriver.PendingWork() }
     var work = drainOutputs(into: loop.acquireOutbox(), at: now)
     work.client = clientID
-    guard !isWakePending, !actions.isEmpty || engine.nextDeadline < scheduledDeadline else {
+    guard !isWakePending, !actions.isEmpty || engine.nextDeadlineInPlace < scheduledDeadline else {
       return work
     }
     isWakePending = true

@@ -8,11 +8,11 @@ struct LoopTurn {
   let driver: EngineDriver
   let context: EventLoop.Context
   /// The node's sockets and streams.
-  var table: StreamTable
+  let table: StreamTable
   /// The delegate to call `deliver` on after the turn; nil if it collected nothing.
   private(set) var delegate: (any NodeRuntimeDelegate)?
 
-  init(_ driver: EngineDriver, _ context: EventLoop.Context, _ table: consuming StreamTable) {
+  init(_ driver: EngineDriver, _ context: EventLoop.Context, _ table: StreamTable) {
     self.driver = driver
     self.context = context
     self.table = table
@@ -96,7 +96,7 @@ extension LoopTurn {
       var actions: [StreamAction] = []
       swap(&actions, &state.actions)
       state.isWakePending = false
-      state.scheduledDeadline = state.engine.nextDeadline
+      state.scheduledDeadline = state.engine.nextDeadlineInPlace
       return (actions, state.scheduledDeadline)
     }
   }

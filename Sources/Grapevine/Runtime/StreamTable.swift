@@ -2,33 +2,33 @@ internal import GrapevineCore
 internal import GrapevineTransport
 
 /// A node's sockets, streams and tunnels, owned by the event loop's thread.
-struct StreamTable {
+final class StreamTable {
   /// The sockets; nil after shutdown.
-  var sockets: PortPair?
+  @exclusivity(unchecked) var sockets: PortPair?
   /// The sockets' registrations with the event loop; nil until the driver is attached.
-  var registrations: Registrations?
+  @exclusivity(unchecked) var registrations: Registrations?
   /// The open streams by ID; the engine never reuses an ID.
   var streams: [StreamID: OpenStream] = [:]
   /// The streams that need a flush, without duplicates.
-  var unflushed: [StreamID] = []
+  @exclusivity(unchecked) var unflushed: [StreamID] = []
   /// The connections that carry packets when the node has no UDP socket.
-  var tunnels: TunnelTable
+  @exclusivity(unchecked) var tunnels: TunnelTable
   /// The number of streams that the engine has finished but that are still shutting down.
-  var finishingCount = 0
+  @exclusivity(unchecked) var finishingCount = 0
   /// The sockets' failures and retry times.
-  var outages = SocketOutages()
+  @exclusivity(unchecked) var outages = SocketOutages()
   /// When to resume accepting after descriptors ran out; nil while the listener is accepting.
-  var acceptResumeTime: Instant?
+  @exclusivity(unchecked) var acceptResumeTime: Instant?
   /// Whether the sockets stay open, unread, after the driver detaches, to simulate a power failure.
   var isSilent = false
   /// Updates the advertised address; nil if the address is fixed.
-  var addressSelector: AddressSelector?
+  @exclusivity(unchecked) var addressSelector: AddressSelector?
   /// Decrypts sealed packets, and tracks their senders.
   var opener = PacketOpener()
   /// The server for HTTP connections; nil without a status page.
   var statusServer: StatusServer?
   /// Watches the tasks of the program's own transport; nil without a dialer.
-  var stallWatch: StallWatch?
+  @exclusivity(unchecked) var stallWatch: StallWatch?
 
   struct Registrations {
     let client: ClientID
@@ -47,14 +47,14 @@ struct StreamTable {
 
 extension StreamTable {
   /// Adds a stream to the list of streams that need a flush.
-  mutating func markUnflushed(_ stream: OpenStream) {
+  func markUnflushed(_ stream: OpenStream) {
     guard !stream.isUnflushed else { return }
     stream.isUnflushed = true
     unflushed.append(stream.id)
   }
 
   /// Closes all sockets and connections, which must already be deregistered from the loop.
-  mutating func closeAll() {
+  func closeAll() {
     sockets = nil
     registrations = nil
     streams = [:]

@@ -38,8 +38,7 @@ package struct BoundedQueue<Element> {
   @discardableResult
   package mutating func popFirst() -> Element? {
     guard count > 0 else { return nil }
-    let element = slots[head]
-    slots[head] = nil
+    let element = slots[head].take()
     head = (head + 1) % slots.count
     count -= 1
     if count == 0, slots.count > Self.idleSlotLimit { releaseSlots() }

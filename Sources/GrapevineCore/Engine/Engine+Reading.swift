@@ -23,6 +23,11 @@ extension Engine {
   /// Whether a datagram is waiting to be pulled.
   package var hasDatagrams: Bool { !node.outbox.packets.isEmpty }
 
+  /// What a driver checks after each input; see ``nextDeadlineInPlace``.
+  package var outputInPlace: (ownVersion: Version, hasDatagrams: Bool) {
+    mutating get { (node.ownVersion, !node.outbox.packets.isEmpty) }
+  }
+
   /// Appends the next datagram to `buffer` and returns its destination, or nil if none is left.
   package mutating func nextDatagram(into buffer: inout [UInt8]) -> Endpoint? {
     let start = buffer.count

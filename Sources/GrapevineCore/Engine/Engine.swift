@@ -74,7 +74,7 @@ extension Engine {
   package mutating func advance(to now: Instant) {
     tick(now)
     expireStreams()
-    joins.advance(&node)
+    if !joins.pending.isEmpty { joins.advance(&node) }
     // Any step below may free a stream that a join is waiting for.
     defer { if !joins.pending.isEmpty { joins.advance(&node) } }
     guard !node.isSuperseded else { return }
@@ -113,7 +113,13 @@ extension Engine {
   /// When to call `advance(to:)` next.
   ///
   /// Right after `advance(to:)` returns, this deadline is always in the future.
-  package var nextDeadline: Instant {
+  package var nextDeadline: Instant { earliestDeadline }
+
+  /// The same for a caller that holds the engine `inout`, from which a plain getter copies 4 kB.
+  package var nextDeadlineInPlace: Instant { mutating get { earliestDeadline } }
+
+  @inline(__always)
+  private var earliestDeadline: Instant {
     var deadline = streamDeadline
     if !joins.pending.isEmpty {
       let limit = node.configuration.joinStreamLimit

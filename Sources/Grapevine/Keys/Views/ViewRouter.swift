@@ -22,7 +22,7 @@ final class ViewRouter: Sendable {
     }
 
     mutating func record(_ key: String, of member: String) {
-      record(key, of: member, in: table.feeds(of: key))
+      if !table.isEmpty { record(key, of: member, in: table.feeds(of: key)) }
     }
   }
 

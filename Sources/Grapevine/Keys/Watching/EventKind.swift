@@ -4,9 +4,18 @@
 /// node.watch(.joined) { member in print("\(member) joined") }
 /// ```
 public struct EventKind<Payload: Sendable>: Sendable {
-  var isAboutKeys: Bool = false
-  /// Extracts the payload from an event of this kind; returns nil for other events.
-  let payload: @Sendable (Event) -> Payload?
+  let isAboutKeys: Bool
+  let includes: @Sendable (Event) -> Bool
+  /// Calls the closure with the payload of an event of this kind.
+  let unpack: @Sendable (Event, (Payload) -> Void) -> Void
+
+  /// Creates a kind whose closures are specialized for its payload, and so look up no types.
+  @inline(__always)
+  init(isAboutKeys: Bool = false, payload: @escaping @Sendable (Event) -> Payload?) {
+    self.isAboutKeys = isAboutKeys
+    includes = { payload($0) != nil }
+    unpack = { event, body in payload(event).map(body) }
+  }
 }
 
 extension EventKind where Payload == MemberID {

@@ -1,5 +1,6 @@
 import GrapevineCore
 import GrapevineTransport
+import Synchronization
 
 /// Connects an event queue to its consumer: a watcher on the delivery thread, or an event stream's
 /// readers.
@@ -8,8 +9,12 @@ final class Subscriber: Sendable {
   /// Calls the watcher; nil for an event stream.
   private let delivery: Delivery?
   private let readers = Waiters()
-  /// When the watcher's running call began; nil if there is none, or it has been reported.
-  private let calledAt: Locked<Instant?> = Locked(nil)
+  private let call: Call = Call()
+
+  private final class Call: Sendable {
+    /// When the watcher's running call began; zero if there is none, or it has been reported.
+    let nanoseconds: Atomic<UInt64> = Atomic(0)
+  }
 
   /// How long a call may take before the watcher counts as stuck.
   private static let stuckThreshold: TimeAmount = .seconds(1)
@@ -23,11 +28,11 @@ final class Subscriber: Sendable {
   /// Creates the subscriber of a watcher.
   init(queue: EventQueue, thread: DeliveryThread, handler: @escaping @Sendable (Notice) -> Void) {
     self.queue = queue
-    delivery = Delivery(thread: thread, hasPending: { queue.hasPending }) { [calledAt] in
+    delivery = Delivery(thread: thread, hasPending: { queue.hasPending }) { [call] in
       guard case .deliver(let notice) = queue.next() else { return false }
-      calledAt.withLock { $0 = MonotonicClock.now() }
+      call.nanoseconds.store(MonotonicClock.now().nanoseconds, ordering: .relaxed)
       handler(notice)
-      calledAt.withLock { $0 = nil }
+      call.nanoseconds.store(0, ordering: .relaxed)
       return true
     }
   }
@@ -43,10 +48,10 @@ final class Subscriber: Sendable {
 
   /// Reports a call that blocks; the node checks this at each event, since those must wait.
   func reportIfStuck(to failures: FailureLog) {
-    let start = calledAt.withLock { time in
-      time.map(MonotonicClock.now().since) ?? .zero >= Self.stuckThreshold ? time.take() : nil
-    }
-    guard let start else { return }
+    let start = Instant(nanoseconds: call.nanoseconds.load(ordering: .relaxed))
+    guard start > .zero, MonotonicClock.now().since(start) >= Self.stuckThreshold,
+      call.nanoseconds.exchange(0, ordering: .relaxed) == start.nanoseconds
+    else { return }
     failures.record(
       \.stuckWatchers,
       of: "",

@@ -113,6 +113,7 @@ package struct Queue<Element: Sendable>: Sendable {
 
   package mutating func next() -> Element? {
     guard head < elements.count else { return nil }
+    guard elements.count > 1 else { return elements.removeLast() }
     let element = elements[head]
     head += 1
     if head == elements.count {

@@ -43,7 +43,7 @@ extension Trees {
     guard Self.forwards(header, node) else { return }
     // Most receivers are alone on their arcs.
     let ownCount = header.arc.contains(node.key) && node.phase == .active ? 1 : 0
-    let count = LiveSlots(on: header.arc, of: node.circle(of: header), in: node.members).count
+    let count = node.circle(of: header).ranks(on: header.arc, in: node.members).count
     guard count > ownCount else { return }
     var branches = sharedBranches(after: header, size: changes.count, in: nil, &node)
     branches.removeAll { _ in node.injectedFaults.fires(at: .prunedPush) }

@@ -37,12 +37,8 @@ struct LiveSlots: RandomAccessCollection {
   init(on arc: Arc, of circle: Circle = .all, in table: MemberTable) {
     self.table = table
     self.circle = circle
-    startRank = circle.rank(atOrAbove: arc.lower, in: table)
-    let total = circle.count(in: table)
-    // `next` would wrap around at the highest key, so use the total count there.
-    let end = arc.upper == .highest ? total : circle.rank(atOrAbove: arc.upper.next, in: table)
-    let wrapOffset = arc.lower > arc.upper ? total : 0
-    endIndex = end + wrapOffset - startRank
+    let ranks = circle.ranks(on: arc, in: table)
+    (startRank, endIndex) = (ranks.lowerBound, ranks.count)
   }
 
   /// - Complexity: O(log(members)).

@@ -23,6 +23,15 @@ package struct Circle: Sendable, Equatable {
     members?.partitionPoint { $0 >= key } ?? table.liveRank(atOrAbove: key)
   }
 
+  /// Returns the ranks of the members on an arc; they exceed the count if the arc wraps around.
+  @inline(__always)
+  func ranks(on arc: Arc, in table: MemberTable) -> Range<Int> {
+    let total = count(in: table)
+    // `next` would wrap around at the highest key, so use the total count there.
+    let end = arc.upper == .highest ? total : rank(atOrAbove: arc.upper.next, in: table)
+    return rank(atOrAbove: arc.lower, in: table)..<end + (arc.lower > arc.upper ? total : 0)
+  }
+
   @inline(__always)
   func slot(atRank rank: Int, in table: MemberTable) -> Int {
     guard let members else { return table.slot(atLiveRank: rank) }
