@@ -40,6 +40,7 @@ evaluated compare push --network loopback --nodes 8 --runs 1 --duration 1s --int
 evaluated messages --speed
 evaluated messages --overload
 evaluated handover
+evaluated reads --runs 1
 evaluated ring --nodes 5
 evaluated report "$results/report.html" --nodes 16 --runs 10
 [[ $(grep -c '<figure' "$results/report.html") == 10 ]] || fail "plots are missing"

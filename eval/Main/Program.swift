@@ -60,6 +60,7 @@ enum Program {
     case .shard: try Shard.run(measurement)
     case .locks: try LockGrants.run(measurement)
     case .handover: try HandOver.run(measurement)
+    case .reads: try Reads.run(measurement)
     case .ring: try RingLoad.run(measurement)
     case .messages where measurement.options.comparesWithTCP: try SendSpeed.run(measurement)
     case .messages where measurement.options.speedSender != nil: try SendSpeed.receive(measurement)

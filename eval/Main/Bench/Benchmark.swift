@@ -40,7 +40,7 @@ extension Benchmark {
   static let all = Array(
     [
       shardingBenchmarks, wireBenchmarks, frameBenchmarks, tableBenchmarks, engineBenchmarks,
-      nodeBenchmarks, viewBenchmarks,
+      nodeBenchmarks, viewBenchmarks, readBenchmarks, sliceBenchmarks,
     ].joined()
   )
 

@@ -50,7 +50,9 @@ extension Options {
     }
       .describingDefault { $0.scenario == .simulate ? "0, or random with --seeds" : "\($0.seed)" }
       .only(
-        for: Scenario.allCases.filter { !(Scenario.fixed + [.ring, .exits, .peers]).contains($0) }
+        for: Scenario.allCases.filter {
+          !(Scenario.fixed + [.ring, .exits, .peers, .reads]).contains($0)
+        }
       ),
     Row("--interval TIME", "The gossip interval of all nodes.")
       .duration(\.interval, "10ms..60min", "500ms or 2s").only(
@@ -142,7 +144,7 @@ extension Options {
       .only(for: Scenario.withWorkload),
     Row("--keys N", "The number of keys. Each of --writers overwrites this many in turn.")
       .count(\.keyCount, 1...1_000_000)
-      .only(for: [.sync, .throughput, .shard, .ring] + Scenario.withWorkload),
+      .only(for: [.sync, .throughput, .shard, .ring, .reads] + Scenario.withWorkload),
     Row("--value-size BYTES", "The size of each value.")
       .remark(for: .propagate, "it applies to the timed update.")
       .remark(for: .detect, "it applies to the background writes.")

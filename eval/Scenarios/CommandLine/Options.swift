@@ -70,11 +70,15 @@ package struct Options: Sendable, Equatable {
 
   package init(scenario: Scenario) {
     self.scenario = scenario
-    let isReal = [.processes, .exits, .peers, .handover, .ring, .messages].contains(scenario)
+    let isReal = [.processes, .exits, .peers, .handover, .ring, .messages, .reads].contains(
+      scenario
+    )
     network = isReal ? .loopback : .simulated
     let hasWorkload = Scenario.withWorkload.contains(scenario)
     keyCount =
-      [Scenario.throughput: 1_000, .shard: 100_000, .ring: 4_096, .messages: 1][scenario]
+      [Scenario.throughput: 1_000, .shard: 100_000, .reads: 100_000, .ring: 4_096, .messages: 1][
+        scenario
+      ]
       ?? (hasWorkload ? 1 : 10_000)
     rate = hasWorkload ? 10 : [Scenario.messages: 100, .zones: 640][scenario] ?? 5_000
     writers = scenario == .load ? nil : 0

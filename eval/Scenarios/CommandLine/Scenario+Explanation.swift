@@ -165,6 +165,11 @@ extension Scenario {
     has started, which for a new node includes its grace period of 2 s. Processor time, traffic \
     and memory are those of all nodes together. A gap is the time that a key had no holder.
     """,
+    .reads: """
+    Times the reads of a real node that knows --nodes members. Then two real nodes work on --keys \
+    keys, while a thread keeps reading one key of each. A wait counts only as far as the process \
+    has used a processor meanwhile. The table has the median of each run's longest wait.
+    """,
     .handover: """
     Runs real nodes for about 25 s. One takes new locks while others join, leave, crash or \
     restart. Workers share keys evenly while they are added, replaced or crash. A gap is the time \
@@ -183,7 +188,8 @@ extension Scenario {
     table.digest-100000, table.rings, engine.heartbeat, engine.delta, engine.digest, \
     engine.push, engine.set, engine.members-1000, engine.exchange, engine.idle-64, \
     engine.round, node.set, node.members-1000, sockets.volley-27, sockets.volley-1400, \
-    view.look-up, view.update.
+    view.look-up, view.update, read.key, read.members, read.peers, read.view, read.owners, \
+    read.after-write, slice.repack-100000, slice.expire-100000.
     """,
     .processes: """
     Runs a cluster on 127.0.0.1 in which \(Options.processCount) nodes are separate processes \

@@ -3,7 +3,7 @@ package enum Scenario: String, Sendable, CaseIterable {
   case propagate, discover, bootstrap, detect, idle, sync, partition, churn, throughput, load
   case compareDetection = "compare-detection"
   case simulate, shard, locks, handover, ring, bench, processes, compare, report, scale, messages
-  case exits, peers, survey, zones
+  case exits, peers, survey, zones, reads
   case simulateMessages = "simulate-messages"
   case simulateLocks = "simulate-locks"
   case surveyServices = "survey-services"
@@ -46,6 +46,7 @@ package enum Scenario: String, Sendable, CaseIterable {
     case .locks: ("locks under crashes, restarts and partitions", 8, 100)
     case .handover: ("waits for locks, and gaps between holders, as members change", 8, nil)
     case .ring: ("time, traffic and memory of a lock ring with many keys", 20, nil)
+    case .reads: ("the cost of reads, and their longest wait during large work", 1_000, 3)
     case .bench: ("microbenchmarks: instructions, allocations and time", 2, nil)
     case .processes: ("nodes in separate processes: memory, traffic and a crash", 151, nil)
     case .exits: ("time until all know of a killed process, beside Erlang", 12, 5)
@@ -82,7 +83,7 @@ package enum Scenario: String, Sendable, CaseIterable {
   /// a seed.
   static let configurable = allCases.filter {
     !(fixed + seededTrials + [.simulate, .shard, .ring, .processes, .exits, .peers, .report])
-      .contains($0) && $0 != .survey && $0 != .zones
+      .contains($0) && ![.survey, .zones, .reads].contains($0)
   }
 }
 

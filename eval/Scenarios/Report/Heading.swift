@@ -31,6 +31,7 @@ extension Evaluation {
     case .exits: return ["\(options.nodes) processes", "loopback", interval, extent]
     case .peers: return ["\(options.nodes) processes", "loopback", extent, "times are medians"]
     case .handover: return ["loopback", interval]
+    case .reads: return [nodes, "\(options.keyCount) keys", "loopback"]
     case .ring: return [nodes, "\(options.keyCount) keys", "loopback", interval]
     case .report: return ["up to \(nodes)", "simulated", "and real sockets", extent, seed]
     case .locks:
