@@ -28,8 +28,8 @@ struct TokenTable: Sendable {
       placed[position] = unsorted[index]
       placedOwners[position] = unsortedOwners[index]
     }
-    tokens = placed
-    owners = placedOwners
+    tokens = consume placed
+    owners = consume placedOwners
     sortBuckets()
   }
 

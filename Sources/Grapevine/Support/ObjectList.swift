@@ -22,8 +22,8 @@ struct ObjectList<Element> {
   }
 
   /// Appends an object unless it is in the list.
-  mutating func insert(_ element: Element) {
-    if !contains(element) { append(element) }
+  mutating func insert(_ element: Element) where Element: AnyObject {
+    if indices[ObjectIdentifier(element)] == nil { append(element) }
   }
 
   /// Removes an object if it is in the list.
@@ -44,6 +44,7 @@ extension ObjectList: Sendable where Element: Sendable {}
 
 extension ObjectList: Sequence {
   func makeIterator() -> some IteratorProtocol<Element> {
-    slots.lazy.compactMap(\.self).makeIterator()
+    // In generic code, the key path `\.self` would be built anew for each loop.
+    slots.lazy.compactMap { $0 }.makeIterator()
   }
 }

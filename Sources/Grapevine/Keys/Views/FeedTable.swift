@@ -22,7 +22,9 @@ struct FeedTable {
     guard !byPrefix.isEmpty else { return feeds }
     let bytes = Array(key.utf8)
     for (size, prefixes) in byPrefix where size <= bytes.count {
-      if let matching = prefixes[bytes[..<size]] { feeds += matching }
+      if let matching = prefixes[bytes[..<size]] {
+        for case let feed? in matching.slots { feeds.append(feed) }
+      }
     }
     return feeds
   }

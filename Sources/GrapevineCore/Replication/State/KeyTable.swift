@@ -79,14 +79,11 @@ extension KeyTable {
   {
     counts.cells -= UInt32(self[index].cells.count)
     defer { counts.cells += UInt32(self[index].cells.count) }
-    return body(&self[index])
+    return index == 0 ? body(&head) : body(&tail[index - 1])
   }
 
   private subscript(index: Int) -> KeySegment {
     @inline(__always) get { index == 0 ? head : tail[index - 1] }
-    @inline(__always) _modify {
-      if index == 0 { yield &head } else { yield &tail[index - 1] }
-    }
   }
 
   private mutating func splitSegment() {
