@@ -8,15 +8,17 @@ extension LoopTurn {
     table.opener.open(inbox, sealing)
     let opener = table.opener
     guard !opener.packets.isEmpty else { return }
-    feed { engine, now in
-      for packet in opener.packets {
-        guard let source = inbox.source(at: packet.index) else { continue }
-        if let range = packet.plaintextRange {
-          engine.receive(opener.plaintext.span.extracting(range), from: source, now: now)
-        } else {
-          inbox.withDatagram(at: packet.index) { engine.receive($0, from: source, now: now) }
-        }
+    feedPackets(count: opener.packets.count) { index, engine, now in
+      let packet = opener.packets[index]
+      guard let source = inbox.source(at: packet.index) else { return 0 }
+      func receive(_ bytes: Span<UInt8>) -> Int {
+        engine.receive(bytes, from: source, now: now)
+        return bytes.count
       }
+      guard let range = packet.plaintextRange else {
+        return inbox.withDatagram(at: packet.index, receive)
+      }
+      return receive(opener.plaintext.span.extracting(range))
     }
   }
 

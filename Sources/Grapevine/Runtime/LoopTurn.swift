@@ -143,11 +143,27 @@ extension LoopTurn {
       openAndFeed(inbox, sealing)
       return
     }
-    feed { engine, now in
-      for index in 0..<inbox.count where !inbox.isTruncated(at: index) {
-        guard let source = inbox.source(at: index) else { continue }
-        inbox.withDatagram(at: index) { engine.receive($0, from: source, now: now) }
+    feedPackets(count: inbox.count) { index, engine, now in
+      guard !inbox.isTruncated(at: index), let source = inbox.source(at: index) else { return 0 }
+      return inbox.withDatagram(at: index) {
+        engine.receive($0, from: source, now: now)
+        return $0.count
       }
     }
+  }
+
+  /// Feeds packets in slices as large as a frame; `receive` returns the size of its packet.
+  @inline(__always)
+  mutating func feedPackets(count: Int, _ receive: (Int, inout Engine, Instant) -> Int) {
+    var (index, size): (Int, Int) = (0, 0)
+    repeat {
+      if index > 0 { driver.yieldToCaller() }
+      size = 0
+      feed { engine, now in
+        while index < count, size < FrameKind.payloadLimit {
+          (size, index) = (size + receive(index, &engine, now), index + 1)
+        }
+      }
+    } while size >= FrameKind.payloadLimit
   }
 }

@@ -12,14 +12,11 @@ extension Engine {
     announcing value: [UInt8],
     now: Instant
   ) throws(StateError) {
-    let state = node.members.state(node.slot)
-    guard state.find(scope.key)?.isDeleted != false else {
+    guard node.members.state(node.slot).find(scope.key)?.isDeleted != false else {
       throw .reservedKey(key: scope.key)
     }
-    var count = 0
-    state.forEach { entry in
-      if !entry.isDeleted, entry.key.hasPrefix(ReservedKeys.lockScope) { count += 1 }
-      return true
+    let count = node.reservedEntries.count {
+      !$0.isDeleted && $0.key.hasPrefix(ReservedKeys.lockScope)
     }
     guard count < ReservedKeys.ringLimit else {
       throw .tooManyEntries(limit: ReservedKeys.ringLimit)

@@ -22,6 +22,8 @@ package struct LocalNode: Sendable {
   var injectedFaults = InjectedFaults()
 
   var members: MemberTable
+  /// The reserved keys that this node has set, so that finding them needn't read all its entries.
+  private var reservedKeys: [String] = [ReservedKeys.zone]
   var tombstones: MemberTombstones
   var streams: Streams
   var connections: Connections = Connections()
@@ -111,6 +113,16 @@ extension LocalNode {
   /// The version of this node's latest change.
   @inline(__always)
   var ownVersion: Version { members.state(slot).version }
+
+  /// This node's reserved entries and their tombstones, oldest first.
+  var reservedEntries: [StoredEntry] {
+    reservedKeys.compactMap(members.state(slot).find).sorted { $0.version < $1.version }
+  }
+
+  mutating func recordReservedKey(_ key: String) {
+    guard !reservedKeys.contains(where: key.hasSameBytes) else { return }
+    reservedKeys = reservedEntries.map(\.key) + [key]
+  }
 
   /// Whether the node has given up its name, and no longer sends or handles anything.
   @inline(__always)

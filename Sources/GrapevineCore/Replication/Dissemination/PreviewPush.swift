@@ -1,9 +1,5 @@
 /// Pushes this node's reserved entries ahead of its other writes; see ``Previews``.
 struct PreviewPush: Sendable {
-  /// The reserved keys that this node has, so that a preview needn't read all its entries.
-  private var reservedKeys: [String] = []
-  /// The identity and the version up to which `reservedKeys` is complete.
-  private var scanned: (key: MemberKey, version: Version) = (.lowest, 0)
   private(set) var repeatsLeft: Int = 0
   /// The pieces of the older entries that don't fit in the packet, and their last version.
   private var overflow: (pieces: ArraySlice<[UInt8]>, version: Version) = ([], 0)
@@ -36,7 +32,7 @@ struct PreviewPush: Sendable {
   }
 
   private mutating func push(treeCount: Int, _ trees: Trees, _ node: inout LocalNode) {
-    let all = reservedEntries(node)
+    let all = node.reservedEntries
     var newest = all.suffix(Previews.entryLimit)
     let room = Collector.capacity(node) - Section.overhead - Section.pointerSize
     while newest.reduce(0, { $0 + $1.size(after: 0) }) > room { newest.removeFirst() }
@@ -73,19 +69,5 @@ struct PreviewPush: Sendable {
     Signal.preview(base: base, entries: content.indices)
       .writePush(of: key, from: content, to: &bytes)
     return bytes
-  }
-
-  /// Returns this node's reserved entries, oldest first.
-  ///
-  /// - Complexity: O(entries written since the last call).
-  private mutating func reservedEntries(_ node: borrowing LocalNode) -> [StoredEntry] {
-    let state = node.members.state(node.slot)
-    state.forEach(after: scanned.key == node.key ? scanned.version : 0) { entry in
-      if entry.isReserved, !reservedKeys.contains(entry.key) { reservedKeys.append(entry.key) }
-      return true
-    }
-    let entries = reservedKeys.compactMap(state.find).sorted { $0.version < $1.version }
-    (reservedKeys, scanned) = (entries.map(\.key), (node.key, state.version))
-    return entries
   }
 }

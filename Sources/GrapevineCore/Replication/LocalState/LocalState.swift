@@ -35,6 +35,7 @@ package struct LocalState: Sendable {
     _ node: inout LocalNode
   ) throws(StateError) {
     try node.checkWritable()
+    node.recordReservedKey(key)
     set(key, value, dueAt: nil, &node)
   }
 
