@@ -17,7 +17,7 @@ extension Sharder {
     var offered: [Peer] = []
     forEachOwner(of: key, for: operation) { peer in
       offered.append(peer)
-      return zones.numbers[peer.zone].map { spread.offer(offered.count - 1, in: $0) } ?? true
+      return zones.numberByZone[peer.zone].map { spread.offer(offered.count - 1, in: $0) } ?? true
     }
     return spread.owners(among: offered)
   }

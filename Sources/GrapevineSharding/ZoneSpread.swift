@@ -2,7 +2,7 @@
 @usableFromInline
 struct ZoneTable: Sendable {
   /// The number of each zone.
-  private(set) var numbers: [String?: Int] = [:]
+  private(set) var numberByZone: [String?: Int] = [:]
   /// The number of each peer's zone.
   @usableFromInline private(set) var peerZones: [Int] = []
   /// The number of peers in each zone; empty if no peer has a zone.
@@ -16,9 +16,9 @@ struct ZoneTable: Sendable {
   @usableFromInline
   init(zones: [String?]) {
     for zone in zones {
-      let number = numbers[zone] ?? sizes.count
+      let number = numberByZone[zone] ?? sizes.count
       if number == sizes.count {
-        numbers[zone] = number
+        numberByZone[zone] = number
         sizes.append(0)
       }
       peerZones.append(number)

@@ -40,7 +40,7 @@ extension Node {
 
   /// Returns every event about other members from now on, as an asynchronous sequence.
   ///
-  /// - Complexity: O(n log(n)) in the number of members, for the snapshot in ``EventStream/members``.
+  /// - Complexity: O(n log(n)) in the number of members, for ``EventStream/members``.
   public func events() -> EventStream {
     let subscriber = Subscriber(queue: makeQueue())
     let members = runtime.members { hub.add(subscriber) }

@@ -12,7 +12,7 @@ package struct LocalState: Sendable {
 
   /// The most keys that expire in one step, which keeps the engine's lock short.
   package static var expiryLimit: Int { 256 }
-  /// The number of tombstones in a slice of a large compaction, unless `compactThreshold` is higher.
+  /// The tombstones in one slice of a large compaction, unless `compactThreshold` is higher.
   package static var compactionLimit: Int { 2_048 }
 
   var nextDue: Instant { max(timeToLive.nextDue, expiryResumesAt) }

@@ -19,14 +19,21 @@ struct KeySegment: Sendable {
 
   init() {}
 
-  /// Creates a segment of the cells that aren't empty.
-  init(_ source: [Cell]) {
-    count = source.count { !$0.isEmpty }
+  /// Creates a segment of the occupied cells whose tags it `includes`.
+  init(_ source: [Cell], includes: (UInt32) -> Bool = { _ in true }) {
+    func forEachCell(_ body: (Cell) -> Void) {
+      var index: Int = 0
+      while index < source.count {
+        if !source[index].isEmpty, includes(source[index].tag) { body(source[index]) }
+        index += 1
+      }
+    }
+    forEachCell { _ in count += 1 }
     guard count > 0 else { return }
     var size = Self.minimumSize
     while size * 5 < count * 8 { size *= 2 }
     cells = Array(repeating: .empty, count: size)
-    for cell in source where !cell.isEmpty { cells[probe(cell.tag) { _ in false }] = cell }
+    forEachCell { cell in cells[probe(cell.tag) { _ in false }] = cell }
   }
 
   @inline(__always)

@@ -10,7 +10,8 @@ struct KeyTable: Sendable {
   /// The first segment is apart, so that a small table takes one allocation.
   private var head: KeySegment = KeySegment()
   private var tail: [KeySegment] = []
-  private var counts: (keys: UInt32, cells: UInt32) = (0, 0)
+  private var keyCount: UInt32 = 0
+  private var cellCount: UInt32 = 0
 
   /// The average number of keys in a segment.
   private static var load: ClosedRange<Int> { 160...640 }
@@ -19,9 +20,9 @@ struct KeyTable: Sendable {
     self.hash = hash
   }
 
-  var count: Int { Int(counts.keys) }
+  var count: Int { Int(keyCount) }
   /// The memory in use, in bytes.
-  var footprint: Int { MemoryLayout<KeySegment.Cell>.stride * Int(counts.cells) }
+  var footprint: Int { MemoryLayout<KeySegment.Cell>.stride * Int(cellCount) }
 
   func find(_ key: Span<UInt8>, _ range: Range<Int>, in log: EntryLog) -> EntryLog.Position? {
     guard count > 0 else { return nil }
@@ -39,7 +40,7 @@ struct KeyTable: Sendable {
     let cell = KeySegment.Cell(tag: tag(of: key, range), position: position)
     let previous = change(segment(of: cell.tag)) { $0.put(cell) { log.hasKey(key, range, at: $0) } }
     guard previous == nil else { return previous }
-    counts.keys += 1
+    keyCount += 1
     if count > Self.load.upperBound * (tail.count + 1) { splitSegment() }
     return nil
   }
@@ -52,7 +53,7 @@ struct KeyTable: Sendable {
   mutating func remove(_ entry: StoredEntry, at position: EntryLog.Position) {
     let cell = KeySegment.Cell(tag: tag(of: entry.bytes.span, entry.header.key), position: position)
     change(segment(of: cell.tag)) { $0.remove(cell) }
-    counts.keys -= 1
+    keyCount -= 1
     if count < Self.load.lowerBound * tail.count { mergeLastSegment() }
   }
 
@@ -77,8 +78,8 @@ extension KeyTable {
   @inline(__always)
   private mutating func change<Result>(_ index: Int, _ body: (inout KeySegment) -> Result) -> Result
   {
-    counts.cells -= UInt32(self[index].cells.count)
-    defer { counts.cells += UInt32(self[index].cells.count) }
+    cellCount -= UInt32(self[index].cells.count)
+    defer { cellCount += UInt32(self[index].cells.count) }
     return index == 0 ? body(&head) : body(&tail[index - 1])
   }
 
@@ -92,7 +93,7 @@ extension KeyTable {
     let cells = self[tail.count - bit].cells
     for index in [tail.count - bit, tail.count] {
       change(index) {
-        $0 = KeySegment(cells.map { Int($0.tag) & bit == index & bit ? $0 : .empty })
+        $0 = KeySegment(cells) { Int($0) & bit == index & bit }
       }
     }
   }
