@@ -9,8 +9,6 @@ package struct LocalNode: Sendable {
   private let settings: Settings
   /// The gossip interval.
   let interval: TimeAmount
-  /// A random number that distinguishes this process from another one with the same identity.
-  let instance: UInt64
 
   var key: MemberKey
   var phase = Phase.active
@@ -45,12 +43,11 @@ package struct LocalNode: Sendable {
     seed: UInt64,
     now: Instant
   ) {
-    settings = Settings(configuration, startedAt: now)
     interval = TimeAmount(configuration.interval)
     random = Xoshiro256(seed: seed)
     let hash = SipHash(key0: random.next(), key1: random.next())
     members = MemberTable(hash: hash, indexesZones: configuration.zone != nil)
-    instance = random.next()
+    settings = Settings(configuration, startedAt: now, instance: random.next())
     acks = AckTable(after: SequenceNumber(truncatingIfNeeded: random.next()))
     tombstones = MemberTombstones(
       limit: configuration.memberTombstoneLimit,
@@ -79,15 +76,19 @@ package struct LocalNode: Sendable {
 private final class Settings: Sendable {
   let configuration: GossipConfiguration
   let startedAt: Instant
+  let instance: UInt64
 
-  init(_ configuration: GossipConfiguration, startedAt: Instant) {
-    self.startedAt = startedAt
+  init(_ configuration: GossipConfiguration, startedAt: Instant, instance: UInt64) {
+    (self.startedAt, self.instance) = (startedAt, instance)
     self.configuration = configuration
   }
 }
 
 // MARK: Identity
 extension LocalNode {
+  /// A random number that distinguishes this process from another one with the same identity.
+  var instance: UInt64 { settings.instance }
+
   var configuration: GossipConfiguration {
     @inline(__always) _read { yield settings.configuration }
   }
