@@ -15,8 +15,8 @@ final class ViewFeed: Sendable {
 
   /// The keys of one member that must be reloaded.
   enum Change {
-    /// The sets may overlap; a single one would rehash all keys under the engine's lock.
-    case keys([Set<NameKey>])
+    /// The keys by a byte of their hash; one set would rehash them all under the engine's lock.
+    case keys([UInt8: Set<NameKey>])
     case everything
   }
 
@@ -48,7 +48,7 @@ final class ViewFeed: Sendable {
   /// Returns whether the readers must be woken.
   func record(_ key: String?, of member: String) -> Bool {
     state.withLock { state in
-      guard state.changes?[NameKey(name: member), default: .keys([])].add(key) == true else {
+      guard state.changes?[NameKey(name: member), default: .keys([:])].add(key) == true else {
         return false
       }
       state.changeCount += 1
@@ -75,7 +75,7 @@ extension ViewFeed.Change {
     guard case .keys(var sets) = exchange(&self, with: .everything) else { return false }
     guard let key else { return true }
     defer { self = .keys(sets) }
-    if sets.last?.count ?? .max >= ViewFeed.spareLimit { sets.append([]) }
-    return sets[sets.count - 1].insert(NameKey(name: key)).inserted
+    let name = NameKey(name: key)
+    return sets[UInt8(truncatingIfNeeded: name.hashValue), default: []].insert(name).inserted
   }
 }

@@ -123,7 +123,7 @@ final class ViewSource<Value: Sendable>: Sendable {
     switch (change, feed.selection) {
     case (.keys(let sets), _):
       return .changedKeys(member) {
-        (sets.count == 1 ? sets[0] : Set(sets.joined())).map { snapshot.entry($0.name) }
+        sets.values.joined().map { snapshot.entry($0.name) }
       }
     case (.everything, .key(let key)):
       let entry = engine.entry(key, of: name)
