@@ -11,7 +11,9 @@ final class EngineDriver: Sendable {
   let state: Locked<State>
   let table: Locked<StreamTable>
   /// Held by the one caller that waits for the engine or uses it.
-  private let turnstile: Locked<Void> = Locked(())
+  ///
+  /// The value is unused. `Void` has no address of its own, which misleads the thread sanitizer.
+  private let turnstile: Locked<Bool> = Locked(false)
   let metrics = Locked(TransportMetrics())
   /// The queue of packets that the loop sends through tunnels; nil if packets go over UDP.
   let mailbox: TunnelMailbox?

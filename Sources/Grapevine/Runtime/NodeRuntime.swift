@@ -10,7 +10,7 @@ package final class NodeRuntime: Sendable {
   let loop: EventLoop
   let driver: EngineDriver
   /// Held while one reader builds a list of members, so that others wait for its result.
-  private let listLock: Locked<Void> = Locked(())
+  private let listLock: Locked<Bool> = Locked(false)
 
   /// Binds the sockets and creates the engine; no I/O happens until `start`.
   ///

@@ -20,7 +20,7 @@ public final class PeerSharder<Algorithm: Sharder>: Sendable where Algorithm.Pee
   private let peerPublisher: PeerPublisher
   private let state: Locked<State>
   /// The lock that one caller holds while it recomputes the placement, so that others wait.
-  private let refreshLock = Locked(())
+  private let refreshLock: Locked<Bool> = Locked(false)
 
   init(_ sharder: sending Algorithm, peerPublisher: PeerPublisher) {
     self.peerPublisher = peerPublisher
