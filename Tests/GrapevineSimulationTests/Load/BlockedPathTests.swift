@@ -37,6 +37,16 @@ import Testing
     #expect(simulation.sum(\.packetBytesOut) + simulation.sum(\.streamBytesOut) < 800_000)
   }
 
+  @Test(arguments: [BlockedPath.inboundUDP, .outboundUDP])
+  func `a distant member without packets stays in the cluster`(path: BlockedPath) throws {
+    let simulation = try formed()
+    simulation.conditions.latency = .fixed(.milliseconds(200))
+    path.apply(to: 2, in: simulation)
+    try simulation.run(for: .seconds(90))
+    for node in [0, 2] { try simulation.set(node, "key", "value") }
+    try simulation.requireConvergence(within: .seconds(20))
+  }
+
   @Test(arguments: [10, 300_000]) func `a snapshot arrives without streams`(size: Int) throws {
     let simulation = try formed { ($0.compactThreshold, $0.tombstoneAge) = (1, .seconds(1)) }
     try simulation.update(0, [.set("gone", to: ""), .set("kept", to: "")])
