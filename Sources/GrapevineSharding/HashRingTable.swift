@@ -4,29 +4,30 @@ import GrapevineHashing
 @usableFromInline
 struct HashRingTable: PlacementTable {
   let tokens: TokenTable
-  private let roster: Roster
-  /// The number of tokens of each peer.
-  private let counts: [Int]
+  /// Each peer's name, and its number of tokens.
+  private let peers: [(name: String, count: Int)]
 
-  private var peerCount: Int { counts.count }
+  private var peerCount: Int { peers.count }
 
   @usableFromInline
   init(_ roster: Roster, _ tokensPerNode: Int) {
-    (self.roster, counts) = (roster, Self.shares(ofWeights: roster.weights, tokensPerNode))
+    let counts = Self.shares(ofWeights: roster.weights, tokensPerNode)
+    peers = counts.indices.map { (roster.entries[$0].name, counts[$0]) }
     tokens = Self.tokens(of: roster, counts: counts)
   }
 
   /// Hashes and sorts only the tokens of new peers, and of those whose weight has changed.
   @usableFromInline
   init(_ roster: Roster, _ tokensPerNode: Int, after previous: HashRingTable) {
-    (self.roster, counts) = (roster, Self.shares(ofWeights: roster.weights, tokensPerNode))
+    let counts = Self.shares(ofWeights: roster.weights, tokensPerNode)
+    peers = counts.indices.map { (roster.entries[$0].name, counts[$0]) }
     var (newCounts, index) = (counts, 0)
     var newOwners: [UInt32?] = Array(repeating: nil, count: previous.peerCount)
-    for (old, entry) in previous.roster.entries.enumerated() {
+    for (old, entry) in previous.peers.enumerated() {
       while index < counts.count, compareBytes(roster.entries[index].name, entry.name) < 0 {
         index += 1
       }
-      guard index < counts.count, counts[index] == previous.counts[old],
+      guard index < counts.count, counts[index] == entry.count,
         compareBytes(roster.entries[index].name, entry.name) == 0
       else { continue }
       (newOwners[old], newCounts[index]) = (UInt32(index), 0)
