@@ -51,6 +51,8 @@ final class NodeHub: Sendable {
   let rings: RingMonitor?
   /// Tasks that wait for the renewal of a lease.
   let leaseWaiters: Waiters = Waiters()
+  /// Tasks that wait for the end of a reachability check.
+  let checkWaiters: Waiters = Waiters()
   /// Waits until the program's supervisor asks the current task to end.
   let taskShutdown: Locked<(@Sendable () async throws -> Void)?> = Locked(nil)
   private let peerPublisher: PeerPublisher
@@ -137,8 +139,9 @@ extension NodeHub {
   /// Counts and logs work that still runs after the drain period of its lock ring.
   func recordDrainOverrun(ring: String, key: String, drain: Duration) {
     drainOverruns.add(1, ordering: .relaxed)
-    failures.write(
-      about: ring,
+    log.report(
+      .init(.drain, ring),
+      .recurring,
       .warning,
       "work outlasts the drain period, so it may run beside that of the next holder",
       [
@@ -208,6 +211,13 @@ extension NodeHub: NodeRuntimeDelegate {
 
   func collectOwnChanges(after version: Version, in engine: borrowing Engine) -> Bool {
     guard views.collectOwnChanges(after: version, in: engine) else { return false }
+    needsDelivery.store(true, ordering: .sequentiallyConsistent)
+    return true
+  }
+
+  func reviewProblems(in engine: inout Engine, now: Instant) -> Bool {
+    defer { if engine.wantsProblems { engine.supply(log.problems.current) } }
+    guard log.review(&engine, now: now) else { return false }
     needsDelivery.store(true, ordering: .sequentiallyConsistent)
     return true
   }

@@ -65,7 +65,10 @@ extension CommandOptions {
     if let rival, node.controlPath != nil {
       throw UsageError("--control takes the place of \(rival): leave out one of them")
     }
-    let ignored = given + (rival == nil ? [] : ["--control"]) + (hasAddress ? ["--join"] : [])
+    // The variable of a node must not open the page of a `lead` beside it.
+    var ignored: [String] = given + ["--show-encrypted", "--page-host"]
+    if rival != nil { ignored.append("--control") }
+    if hasAddress { ignored.append("--join") }
     let open = Self.table(for: command).filter {
       !ignored.contains($0.name)
         && (command == .lead || OptionVariables.sharedOptions.contains($0.name))
@@ -73,7 +76,27 @@ extension CommandOptions {
     let others = try variables.apply(open, to: &self)
     let needsJoin = joinOption != nil || others.contains("--join") || others.contains("--key-file")
     joinsCluster = node.controlPath == nil && (!isQuery || needsJoin)
+    resolvePorts(fromVariables: others, variables)
     if joinsCluster { try node.finalize(given: given + others) }
+  }
+
+  /// Completes the addresses of a command that shares its variables with the host's node.
+  private mutating func resolvePorts(fromVariables names: [String], _ variables: OptionVariables) {
+    let hasOwnPort = !names.contains("--bind")
+    let bound = hasOwnPort ? AddressArgument.port(of: "\(variables.value(of: "--bind"))") : nil
+    let nodePort = bound ?? AddressArgument.defaultPort
+    node.joinAddresses = node.joinAddresses.map {
+      AddressArgument.withPort(
+        $0,
+        names.contains("--join") ? nodePort : AddressArgument.defaultPort
+      )
+    }
+    // That port leads to the node, and not to this process.
+    if hasOwnPort, names.contains("--advertise"), let address = Endpoint(node.advertise ?? ""),
+      address.port == nodePort
+    {
+      node.advertise = address.address
+    }
   }
 
   /// The client of the local node; nil if the command doesn't use a control socket.
@@ -153,6 +176,8 @@ extension CommandOptions {
     NodeOptions.minorityOption.applied(to: \Self.node).limited(to: [.lead]),
     NodeOptions.statusPageOption.describingDefault { _ in "local" }
       .applied(to: \Self.node).limited(to: [.lead]),
+    NodeOptions.pageHostOption.applied(to: \Self.node).limited(to: [.lead]),
+    NodeOptions.showEncryptedOption.applied(to: \Self.node).limited(to: [.lead]),
     Row("--stop-timeout TIME", "The time between SIGTERM and SIGKILL when COMMAND is stopped.")
       .duration(\.stopTimeout, "0s..24h", "500ms or 30s").limited(to: [.lead, .watch]),
     Row("--timeout TIME", "How long to wait for an answer.")
@@ -173,7 +198,7 @@ extension CommandOptions {
         "Joins the cluster as a node, through this one. Repeat the option for more nodes."
       )
       .accepts(PeerAddress.rule, default: ":7000") {
-        $0.joinAddresses.append(AddressArgument.withPort(try AddressArgument.normalized($1.text())))
+        $0.joinAddresses.append(try AddressArgument.normalized($1.text()))
       }
       .repeatable,
       NodeOptions.bindOption.describingDefault { _ in "a free port" },

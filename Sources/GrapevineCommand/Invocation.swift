@@ -68,7 +68,7 @@ enum Invocation {
     switch command {
     case .lead: return try LeadCommand(options).run()
     case .watch where !options.keys.isEmpty: return try WatchCommand(options).run()
-    case .set, .delete, .leave, .broadcast, .ask, .reach:
+    case .set, .delete, .reload, .leave, .broadcast, .ask, .reach:
       if let client = options.controlClient { return try client.run(command, options) }
       guard !Subcommand.changes.contains(command) else {
         let advice = "as in: grapevine \(command.example)"

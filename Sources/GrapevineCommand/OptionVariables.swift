@@ -8,7 +8,7 @@ struct OptionVariables: Sendable {
   /// Only `node` and `lead` read the others. A short command with the node's name would be refused.
   static let sharedOptions: Set<String> = [
     "--control", "--join", "--join-timeout", "--label", "--preset", "--interval", "--tcp-only",
-    "--no-fast-detection", "--key-file", "--timeout", "--zone",
+    "--no-fast-detection", "--key-file", "--timeout", "--zone", "--encryption", "--packet-size",
   ]
 
   /// The variables that describe one `node` or `lead`, so that its children must not inherit them.
@@ -47,13 +47,18 @@ struct OptionVariables: Sendable {
     }
   }
 
+  /// Returns the value of an option's variable; empty if it is unset.
+  func value(of option: String) -> Argument {
+    let name = Argument(Self.name(of: option))
+    let bytes = variables.first { $0.parts.name == name }?.parts.value?.bytes ?? []
+    // A file with Windows line ends leaves a carriage return.
+    return Argument(bytes: bytes.dropLast(bytes.last == UInt8(ascii: "\r") ? 1 : 0))
+  }
+
   /// Sets those of `options` that have a variable, and returns their names.
   func apply<Target>(_ options: [Option<Target>], to target: inout Target) throws -> [String] {
     try options.compactMap { option in
-      let name = Self.name(of: option.name)
-      let bytes = variables.first { $0.parts.name == Argument(name) }?.parts.value?.bytes ?? []
-      // A file with Windows line ends leaves a carriage return.
-      let text = Argument(bytes: bytes.dropLast(bytes.last == UInt8(ascii: "\r") ? 1 : 0))
+      let (name, text) = (Self.name(of: option.name), value(of: option.name))
       guard text != "" else { return nil }
       do {
         for value in try Self.values(in: text, of: option) { try option.apply(value, to: &target) }

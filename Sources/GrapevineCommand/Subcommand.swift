@@ -2,14 +2,14 @@ internal import GrapevineCommandLine
 
 /// The commands of `grapevine` other than `node`, with their help texts.
 enum Subcommand: String, CaseIterable, Sendable {
-  case members, watch, get, status, locks, topics
+  case doctor, members, watch, get, status, locks, topics
   case lead, broadcast, ask, reach
-  case set, delete, leave
+  case set, delete, reload, leave
 
   /// The commands that read a status page.
-  static let queries: [Subcommand] = [.members, .watch, .get, .status, .locks, .topics]
+  static let queries: [Subcommand] = [.doctor, .members, .watch, .get, .status, .locks, .topics]
   /// The commands that change the local node, and so need its control socket.
-  static let changes: [Subcommand] = [.set, .delete, .leave]
+  static let changes: [Subcommand] = [.set, .delete, .reload, .leave]
   /// The commands that can join the cluster as a node.
   ///
   /// A query joins only if it is given a node option. The others join unless they have a socket.
@@ -17,21 +17,21 @@ enum Subcommand: String, CaseIterable, Sendable {
 
   var usage: String {
     switch self {
-    case .members, .watch, .status, .locks, .topics: "\(self) [HOST:PORT]"
+    case .doctor, .members, .watch, .status, .locks, .topics: "\(self) [HOST:PORT]"
     case .get: "get HOST:PORT MEMBER [KEY]"
     case .lead: "lead NAME -- COMMAND…"
     case .broadcast, .ask: "\(self) TOPIC [TEXT]"
     case .reach: "reach MEMBER"
     case .set: "set KEY VALUE"
     case .delete: "delete KEY"
-    case .leave: "leave"
+    case .reload, .leave: rawValue
     }
   }
 
   var example: String {
     switch self {
     case .members: "members :7000 --state live --key role=web"
-    case .watch, .status, .locks, .topics: "\(self) :7000"
+    case .doctor, .watch, .status, .locks, .topics: "\(self) :7000"
     case .get: "get :7000 web-1 role"
     case .lead: "lead --join web-1:7000 scheduler -- ./scheduler"
     case .broadcast: "broadcast --join web-1:7000 deploy v42"
@@ -39,12 +39,13 @@ enum Subcommand: String, CaseIterable, Sendable {
     case .reach: "reach --join web-1:7000 db-1"
     case .set: "set --control /run/grapevine/control role db"
     case .delete: "delete --control /run/grapevine/control role"
-    case .leave: "leave --control /run/grapevine/control"
+    case .reload, .leave: "\(self) --control /run/grapevine/control"
     }
   }
 
   var summary: String {
     switch self {
+    case .doctor: "Says what is wrong with the cluster."
     case .members: "Lists the members."
     case .watch: "Prints changes, or runs a command for them."
     case .get: "Shows a member's keys, or one value."
@@ -57,6 +58,7 @@ enum Subcommand: String, CaseIterable, Sendable {
     case .reach: "Says by which ways a member answers."
     case .set: "Sets a key of the node."
     case .delete: "Deletes a key of the node."
+    case .reload: "Makes the node read its key file again."
     case .leave: "Makes the node leave and exit."
     }
   }
@@ -81,6 +83,12 @@ enum Subcommand: String, CaseIterable, Sendable {
     let payloadHelp = "TEXT is empty by default; with - it is read from standard input."
     return switch self {
     case .members, .status, .locks, .topics: "Without an address it asks :7000. \(Self.addressHelp)"
+    case .doctor:
+      """
+      Asks all members for their problems, and has each test its paths to three others. That \
+      takes up to 4s. Each line names the members, the cause and the cure. Without an address it \
+      asks :7000. \(Self.addressHelp)
+      """
     case .watch:
       """
       grapevine watch --key KEY -- COMMAND… runs COMMAND at the start and after changes, one run \
@@ -104,6 +112,11 @@ enum Subcommand: String, CaseIterable, Sendable {
     case .reach: "Tries MEMBER by packet, by stream and through relays."
     case .set: "With - as VALUE, it reads standard input. Put -- before a value such as -5."
     case .delete: "It fails if the node has no such key."
+    case .reload:
+      """
+      A bad file changes nothing. It also fails if GRAPEVINE_KEY_FILE or GRAPEVINE_ENCRYPTION \
+      differs from the node's option, because those need a restart.
+      """
     case .leave: "It returns when the node has left, and its port and socket are free."
     }
   }
@@ -128,9 +141,11 @@ enum Subcommand: String, CaseIterable, Sendable {
           "All members of --to answered, or else all that have a handler.",
           "None answered, or one failed."
         )
+      case .doctor: ("All members answered, and all is well.", "There is a problem.")
       case .reach: ("The member answers packets and streams.", "It doesn't.")
       case .watch: ("A signal or a closed output ended --key.", "The node can't be asked.")
-      case .set, .delete, .leave: ("The node has done it.", "It refused, or can't be reached.")
+      case .set, .delete, .reload, .leave:
+        ("The node has done it.", "It refused, or can't be reached.")
       default:
         ("The node answered.", "The node can't be asked, or knows no such member, key or ring.")
       }

@@ -136,7 +136,9 @@
     }
 
     private func dimensions(_ key: Key) -> [(String, String)] {
-      (constantLabels + key.labels).map { ($0.name, Self.escaped($0.value)) }
+      MetricFamily.Label.joined(constantLabels, key.labels).map {
+        ($0.name, Self.escaped($0.value))
+      }
     }
 
     private static func escaped(_ value: String) -> String {

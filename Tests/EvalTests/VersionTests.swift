@@ -1,3 +1,4 @@
+import GrapevineCore
 import Testing
 
 @testable import EvalScenarios
@@ -8,8 +9,8 @@ import Testing
     let root = #filePath.split(separator: "/").dropLast(3).reduce("") { "\($0)/\($1)" }
     let changes = try readFile("\(root)/CHANGELOG.md").split(separator: "\n")
     let latest = try #require(changes.first { $0.hasPrefix("## ") }).dropFirst(3)
-    #expect(latest == VersionText.version)
-    #expect(VersionText.text == "Grapevine \(VersionText.version), wire format 1")
+    #expect(latest == Release.version)
+    #expect(VersionText.text == "Grapevine \(Release.version), wire format 1")
   }
 
   @Test(arguments: [["--version"], ["idle", "--version"], ["node", "--version"]])

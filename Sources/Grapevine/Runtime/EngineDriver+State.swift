@@ -20,6 +20,7 @@ extension EngineDriver {
     var isWakePending = false
     /// The last version of the node's own state that was reported to the delegate.
     var reportedVersion: Version = 0
+    var nextReviewAt: Instant = .zero
     /// Injected packet loss; nil except in tests and evaluations.
     var loss: SendLoss?
   }
@@ -43,6 +44,13 @@ extension EngineDriver {
 extension EngineDriver.State {
   /// Whether the driver is attached to a loop and has not been shut down.
   var isRunning: Bool { clientID != nil && !hasEnded }
+
+  /// Lets the delegate review the problems if that is due, and returns it if it must deliver.
+  mutating func reviewProblems(at now: Instant) -> (any NodeRuntimeDelegate)? {
+    guard now >= nextReviewAt || engine.wantsProblems, isRunning else { return nil }
+    nextReviewAt = now + .seconds(2)
+    return delegate?.reviewProblems(in: &engine, now: MonotonicClock.now()) == true ? delegate : nil
+  }
 
   /// Drains the engine's outputs: events to the delegate, stream actions to the queue, and at most
   /// one batch of packets to `outbox`.

@@ -65,7 +65,8 @@ extension LoopTurn {
 
   /// Resets a stream after an encryption fault, without revealing the reason to the peer.
   private mutating func refuse(_ stream: OpenStream, _ fault: SealFault, _ sealing: NodeSealing) {
-    sealing.recordRefusal(.stream, fault)
+    let sender = driver.state.withLock { $0.engine.address(of: stream.id) }
+    sealing.recordRefusal(.stream, fault, from: sender)
     stream.connection.resetOnClose()
     close(stream, .reset)
   }

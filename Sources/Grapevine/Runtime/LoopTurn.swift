@@ -72,6 +72,8 @@ extension LoopTurn {
       if delay >= EngineDriver.latenessThreshold { engine.recordInputDelay(delay, now: now) }
       engine.advance(to: now)
     }
+    delegate =
+      driver.state.withLock { [now = context.polledAt] in $0.reviewProblems(at: now) } ?? delegate
   }
 
   /// Tells the engine how long its packets have been waiting for dials, or for a dialer's tasks.

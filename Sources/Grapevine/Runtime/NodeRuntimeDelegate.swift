@@ -11,6 +11,10 @@ package protocol NodeRuntimeDelegate: AnyObject, Sendable {
   ///
   /// Returns whether `deliver` must be called.
   func collectOwnChanges(after version: Version, in engine: borrowing Engine) -> Bool
+  /// Called under the engine's lock with some of its timers, and with all during a checkup.
+  ///
+  /// Returns whether `deliver` must be called.
+  func reviewProblems(in engine: inout Engine, now: Instant) -> Bool
   /// Called outside the lock after one or more `collect` calls.
   ///
   /// It must return quickly, and may call the runtime.
@@ -30,6 +34,7 @@ extension NodeRuntimeDelegate {
   package func collectOwnChanges(after version: Version, in engine: borrowing Engine) -> Bool {
     false
   }
+  package func reviewProblems(in engine: inout Engine, now: Instant) -> Bool { false }
   package func socketFailed(_ socket: String, _ error: SystemError, retryError: SystemError?) {}
   package func socketRecovered(_ socket: String) {}
 }

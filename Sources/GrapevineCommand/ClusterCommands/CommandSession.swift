@@ -37,7 +37,7 @@ struct CommandSession: Sendable {
     _ body: @escaping Body
   ) throws -> CInt {
     let forwarded = job == nil ? [] : [SIGQUIT, SIGPWR, SIGXCPU, SIGVTALRM, SIGIO]
-    let signals = StopSignals.prepareForNode(also: forwarded)
+    let signals = try StopSignals.prepareForNode(also: forwarded)
     let keys = try options.node.keyFile.map(KeyFile.init)
     var options = options
     if options.node.joinAddresses.isEmpty {
@@ -47,7 +47,8 @@ struct CommandSession: Sendable {
     if !isCandidate { node.becomeVisitor() }
     let session = CommandSession(node: node, options: options)
     defer { session.node.close() }
-    return try signals.run(for: job, reload: keys?.reloader(for: node)) {
+    let reloader = keys.map { KeyReloader($0, on: node) }
+    return try signals.run(for: job, reload: reloader?.handleSignal) {
       try await session.join(heedsRefusals: isCandidate)
       return try await body(session)
     } willStop: {

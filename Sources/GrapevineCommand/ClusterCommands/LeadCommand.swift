@@ -82,7 +82,12 @@ struct LeadCommand: Sendable {
     if options.majoritySize != nil {
       command.lease = try ChildCommand.Lease(of: lock, stopPeriod: options.node.interval)
     }
-    let health = CommandHealth("job", election, on: session.node)
+    let health = CommandHealth(
+      "job",
+      election,
+      cure: "end the job's processes, or restart the host",
+      on: session.node
+    )
     defer { withExtendedLifetime(health) {} }
     let alarm = Locked<Task<Void, any Error>?>(nil)
     defer { alarm.withLock { $0 }?.cancel() }

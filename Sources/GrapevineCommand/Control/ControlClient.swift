@@ -101,7 +101,7 @@ struct ControlClient: PageSource {
 }
 
 extension ControlClient {
-  /// Runs `set`, `delete`, `leave`, `broadcast`, `ask` or `reach`.
+  /// Runs `set`, `delete`, `reload`, `leave`, `broadcast`, `ask` or `reach`.
   func run(_ command: Subcommand, _ options: CommandOptions) throws -> CInt {
     var words = options.operands + options.trailing
     switch command {
@@ -112,6 +112,14 @@ extension ControlClient {
     case .delete:
       _ = try options.operandTexts(1...1, of: command)
       return try request(.delete, words, timeout: timeout)
+    case .reload:
+      _ = try options.operandTexts(0...0, of: command)
+      let variables = OptionVariables(variables: OptionVariables.environment)
+      return try request(
+        .reload,
+        ["--key-file", "--encryption"].map(variables.value),
+        timeout: timeout
+      )
     case .leave:
       _ = try options.operandTexts(0...0, of: command)
       // Make sure that the node runs, because a leave can take much longer than the timeout.

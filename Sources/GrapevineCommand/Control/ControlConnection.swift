@@ -126,6 +126,7 @@ extension ControlConnection {
     case (.set, 2):
       try interpreter.execute(.set(key: words[0].text(), value: words[1].bytes))
     case (.delete, 1): try interpreter.execute(.delete(key: words[0].text()))
+    case (.reload, 2): try session.reload(keyFile: words[0].text(), mode: words[1].text())
     case (.leave, 0):
       session.leave()
       print(try waitForLeave())
@@ -190,7 +191,7 @@ extension ControlConnection {
       }
       return 0
     }
-    let health = CommandHealth("watch", key, on: session.node)
+    let health = CommandHealth("watch", key, cure: "mend the watcher's command", on: session.node)
     var input = InputLines()
     while let bytes = socket.read() {
       for line in input.consume(bytes).compactMap(ControlLine.init) where line.verb == .problem {

@@ -7,7 +7,7 @@ internal import GrapevineCommandLine
 struct ControlLine: Sendable {
   enum Verb: String, Sendable {
     // Requests.
-    case set, delete, leave, broadcast, ask, reach, page, values
+    case set, delete, reload, leave, broadcast, ask, reach, page, values
     // What is wrong with a watcher's command, after `values`; an empty word means nothing.
     case problem
     // Replies. `part` continues in the next line, so that no line is long.

@@ -32,7 +32,12 @@ struct KeyCheck: Sendable, Equatable {
     child.variables = ["GRAPEVINE_NODE": session.node.name]
     let (timeout, pause) = (session.options.checkTimeout, session.options.checkInterval)
     var results = Results(runCount: session.options.checkRunCount)
-    let health = CommandHealth("check", key, on: session.node)
+    let health = CommandHealth(
+      "check",
+      key,
+      cure: "mend the service, or the command of --check",
+      on: session.node
+    )
     while session.node.status == .active {
       await withTaskGroup(of: String?.self) { [child] group in
         group.addTask { await Self.failure(of: child) }

@@ -35,7 +35,12 @@ struct ValueFeed: Sendable {
       alarm.finish()
     }()
     async let _: Void = { for await _ in node.peerLists { alarm.yield() } }()
-    let health = CommandHealth("list", key, on: node)
+    let health = CommandHealth(
+      "list",
+      key,
+      cure: "restore the network, or the other members",
+      on: node
+    )
     var (list, wasCutOff) = (ValueList(samples), false)
     var last: (bytes: [UInt8], at: Instant)?
     var timer: Task<Void, any Error>?
@@ -88,7 +93,12 @@ struct ValueFeed: Sendable {
     var isCutOff: Bool {
       needsPeer && peers.isEmpty || 2 * peers.count(where: isRemote) < previous.remoteCount
     }
-    let health = CommandHealth("list", key, on: node)
+    let health = CommandHealth(
+      "list",
+      key,
+      cure: "restore the network, or the other members",
+      on: node
+    )
     defer { withExtendedLifetime(health) {} }
     // A member that is gone again was only the temporary node of a command.
     while isCutOff, node.status == .active {
@@ -112,17 +122,8 @@ struct ValueFeed: Sendable {
   }
 
   private func answers(_ member: Member) async -> Bool {
-    while true {
-      do {
-        let paths = try await node.reachability(of: member.name)
-        return paths.packets != nil || paths.stream != nil || !paths.reachedBy.isEmpty
-      } catch {
-        // The node's other watchers call the roll at the same time.
-        guard error.code == .busy, (try? await Task.sleep(for: Self.settlingTime)) != nil else {
-          return false
-        }
-      }
-    }
+    guard let paths = try? await node.reachabilityInTurn(of: member.name) else { return false }
+    return paths.packets != nil || paths.stream != nil || !paths.reachedBy.isEmpty
   }
 
   private var samples: [ValueList.Sample] {

@@ -2,6 +2,7 @@ internal import Grapevine
 internal import GrapevineCommandLine
 
 #if Encryption
+  internal import GrapevineCore
   internal import GrapevineEncryption
 
   /// The keys of a `--key-file`, which has one on each line; the first is used to encrypt.
@@ -9,7 +10,7 @@ internal import GrapevineCommandLine
     /// The maximum number of bytes to read, in case the path is an endless device.
     private static let sizeLimit: Int = 65_536
 
-    private let path: String
+    let path: String
     private let keys: [SealingKey]
     private let keyring: Keyring
 
@@ -20,11 +21,13 @@ internal import GrapevineCommandLine
       (keys, keyring) = try CommandError.explaining(failure) {
         let lines = try TextEncoding.read(bytes)
           .split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+        var seen: Set<SealingKeyID> = []
         let keys = try zip(1..., lines.map { $0.prefix { $0 != "#" } })
           .filter { !$1.allSatisfy(\.isWhitespace) }
           .map { number, text in
             try CommandError.explaining("line \(number)") { try SealingKey(hexadecimal: text) }
           }
+          .filter { seen.insert($0.id).inserted }
         guard let first = keys.first else {
           throw CommandError("it has no key: openssl rand -hex 32 makes one")
         }
@@ -34,13 +37,8 @@ internal import GrapevineCommandLine
 
     var sealer: (any PacketSealer)? { keyring }
 
-    /// Returns a function that reads the file again; a bad file changes nothing.
-    func reloader(for node: Node) -> @Sendable () -> Void {
-      let health = CommandHealth("reload", "--key-file", on: node)
-      return { reload(health) }
-    }
-
-    private func reload(_ health: CommandHealth) {
+    /// Reads the file again; a bad file changes nothing.
+    func reload() throws {
       do {
         let (wanted, old) = (try KeyFile(path).keys, keyring.keys)
         let obsolete = old.all.filter { !wanted.map(\.id).contains($0) }
@@ -53,16 +51,15 @@ internal import GrapevineCommandLine
           if obsolete.contains(old.primary) { try keyring.remove(old.primary) }
         }
         Diagnostics.write("grapevine: reloaded the key file: \(keyring)\n", as: .info)
-        health.show(nil)
       } catch {
-        health.show("\(error)")
-        Diagnostics.fail("\(error); the node continues with the \(keyring)")
+        throw CommandError("\(error); the node continues with the \(keyring)")
       }
     }
   }
 #else
   /// Refuses a `--key-file`.
   struct KeyFile: Sendable {
+    let path: String = ""
     let sealer: (any PacketSealer)? = nil
 
     init(_ path: String) throws {
@@ -72,6 +69,6 @@ internal import GrapevineCommandLine
       )
     }
 
-    func reloader(for node: Node) -> @Sendable () -> Void { {} }
+    func reload() throws {}
   }
 #endif

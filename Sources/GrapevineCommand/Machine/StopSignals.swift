@@ -32,7 +32,7 @@ package struct StopSignals: Sendable {
   /// Blocks the signals, and prepares the process for a node's sockets and child processes.
   ///
   /// The signals of log rotation and the like no longer end the process.
-  static func prepareForNode(also others: [CInt] = []) -> StopSignals {
+  static func prepareForNode(also others: [CInt] = []) throws -> StopSignals {
     // Reopen closed standard descriptors, so that no socket gets their number.
     for descriptor in STDIN_FILENO...STDERR_FILENO where fcntl(descriptor, F_GETFD) < 0 {
       _ = open("/dev/null", O_RDWR)
@@ -41,7 +41,9 @@ package struct StopSignals: Sendable {
     // Reset SIGCHLD: if it is ignored, the kernel discards the exit status of child processes.
     signal(SIGCHLD, SIG_DFL)
     let realTime = __libc_current_sigrtmin()...__libc_current_sigrtmax()
-    return StopSignals(also: others + [SIGUSR1, SIGUSR2, SIGALRM, SIGWINCH] + realTime)
+    let signals = StopSignals(also: others + [SIGUSR1, SIGUSR2, SIGALRM, SIGWINCH] + realTime)
+    try DescriptorBudget.prepare()
+    return signals
   }
 
   /// Calls `stop` on the first request to stop, and ends the process on the second.

@@ -30,10 +30,14 @@ enum AddressArgument {
     return isPortOnly ? ["127.0.0.1\(address)", "[::1]\(address)"] : [address]
   }
 
-  /// Adds the default port 7000 to a normalized address that has no port, and expands `:PORT` to
-  /// the IPv4 loopback address.
-  static func withPort(_ address: String) -> String {
-    switch PeerAddress(candidates(address)[0], defaultPort: defaultPort) {
+  /// Returns the port of a `--bind` address; nil if it has none, or the system chooses it.
+  static func port(of address: String) -> UInt16? {
+    address.trimmed.split(separator: ":").last.flatMap { UInt16($0) }.flatMap { $0 == 0 ? nil : $0 }
+  }
+
+  /// Adds `port` to a normalized address that has none, and expands `:PORT` to IPv4's loopback.
+  static func withPort(_ address: String, _ port: UInt16 = defaultPort) -> String {
+    switch PeerAddress(candidates(address)[0], defaultPort: port) {
     case .endpoint(let endpoint)?: "\(endpoint)"
     case .host(let name, let port)?: "\(name):\(port)"
     case nil: address

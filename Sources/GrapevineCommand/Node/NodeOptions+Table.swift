@@ -80,6 +80,14 @@ extension NodeOptions {
         + "openssl rand -hex 32 prints it. Needs a build with the trait Encryption."
     )
     .file(\.keyFile),
+    Row(
+      "--encryption MODE",
+      "What --key-file does: accept only decrypts, seal also encrypts, and require also refuses "
+        + "plain traffic. To encrypt a running cluster, take all nodes through them in this order."
+    )
+    .choice(\.sealingMode, ["accept": .accept, "seal": .seal, "require": .require]),
+    Row("--packet-size BYTES", "The largest UDP payload. Lower it on all nodes for a small MTU.")
+      .count(\.packetSize, 560...65_507, default: "that of the preset"),
   ]
 
   static func controlOption(_ explanation: String) -> Option<NodeOptions> {
@@ -102,6 +110,14 @@ extension NodeOptions {
       \.statusPage,
       ["off": .off, "local": .local, "metrics": .metrics, "network": .network]
     )
+
+  static let pageHostOption: Option<NodeOptions> =
+    Row("--page-host NAME", "A host name under which a network page answers. Repeat it for more.")
+    .accepts("a host name without a port") { $0.pageHosts.append(try $1.text()) }.repeatable
+
+  static let showEncryptedOption: Option<NodeOptions> =
+    Row("--show-encrypted", "Lets the status page show an encrypted cluster, unencrypted.")
+    .flag(\.showsEncryptedCluster)
 
   static let minorityOption: Option<NodeOptions> =
     Row(
@@ -149,10 +165,8 @@ extension NodeOptions {
     .choice(\.state, ["viewer": .viewer, "participant": .participant]),
     minorityOption,
     statusPageOption,
-    Row("--page-host NAME", "A host name under which a network page answers. Repeat it for more.")
-      .accepts("a host name without a port") { $0.pageHosts.append(try $1.text()) }.repeatable,
-    Row("--show-encrypted", "Lets the status page show an encrypted cluster, unencrypted.")
-      .flag(\.showsEncryptedCluster),
+    pageHostOption,
+    showEncryptedOption,
     Row(
       "--on TOPIC COMMAND",
       "Runs COMMAND with /bin/sh for each message and question on TOPIC. It gets the payload on "
@@ -171,6 +185,11 @@ extension NodeOptions {
       .duration(\.handlerTimeout, "10ms..24h", "10s"),
     Row("--fail-on-error", "Leaves and exits with status 1 when a command on standard input fails.")
       .flag(\.failsOnError),
+    Row(
+      "--hide-values",
+      "Prints only the sizes of other members' values, to keep them out of logs."
+    )
+    .flag(\.hidesValues),
     Row("--json", "Prints one JSON object per line instead of text.").flag(\.isJSON),
   ]
 }

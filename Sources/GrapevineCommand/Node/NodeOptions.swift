@@ -25,6 +25,9 @@ struct NodeOptions: OptionTarget, Sendable, Equatable {
   var pageHosts: [String] = []
   var showsEncryptedCluster = false
   var keyFile: String?
+  var sealingMode: SealingMode = .require
+  var packetSize: Int?
+  var hidesValues: Bool = false
   var handlers: [TopicHandler] = []
   var handlerTimeout: Duration = .seconds(60)
   var failsOnError = false
@@ -91,6 +94,10 @@ extension NodeOptions {
   /// `given` names the options that the user passed.
   mutating func finalize(given: [String]) throws {
     if !given.contains("--interval") { interval = preset.gossip.interval }
+    // The last step of turning encryption off may remove only the key file.
+    guard keyFile != nil || !given.contains("--encryption") || sealingMode == .accept else {
+      throw UsageError("--encryption \(sealingMode) needs a --key-file")
+    }
     // The library validates names and addresses. Its error names a configuration property, so
     // translate that name to the option's name.
     do {
@@ -119,6 +126,7 @@ extension NodeOptions {
     configuration.statusPage.showsEncryptedCluster = showsEncryptedCluster
     configuration.gossip = preset.gossip
     configuration.gossip.label = label
+    if let packetSize { configuration.gossip.maximumPacketSize = packetSize }
     configuration.gossip.interval = interval
     configuration.gossip.minorityWait = minorityWait
     configuration.gossip.stopsInMinority = stopsInMinority
@@ -137,6 +145,7 @@ extension NodeOptions {
     configuration.logSink = logSink
     configuration.isReady = isReady
     configuration.sealer = keys?.sealer
+    if keys != nil { configuration.sealingMode = sealingMode }
     do {
       return try Node(configuration)
     } catch {

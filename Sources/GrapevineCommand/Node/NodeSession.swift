@@ -27,7 +27,7 @@ final class NodeSession: Sendable {
   let output: SessionOutput
   let startup: Startup
   let start: Instant = MachineClock.now
-  private let keys: KeyFile?
+  private let keys: KeyReloader?
   private let state: Locked<State> = Locked(State())
 
   /// Runs a node until it has left.
@@ -36,7 +36,7 @@ final class NodeSession: Sendable {
   /// - Throws: ``CommandError`` if the node can't be started or can't join, or ``UsageError`` if
   ///   the node rejects the options.
   static func run(_ options: NodeOptions) throws -> CInt {
-    let signals = StopSignals.prepareForNode()
+    let signals = try StopSignals.prepareForNode()
     if let path = options.controlPath { setenv("GRAPEVINE_CONTROL", path, 1) }
     let control = try options.controlPath.map(ControlServer.init)
     defer { control?.close() }
@@ -56,10 +56,11 @@ final class NodeSession: Sendable {
     self.options = options
     startup = Startup(checkCount: options.checks.count)
     output = SessionOutput(since: start, isJSON: options.isJSON)
-    keys = try options.keyFile.map(KeyFile.init)
-    node = try options.start(keys: keys, logSink: WarningSink(emit: output.emit)) { [startup] _ in
+    let file = try options.keyFile.map(KeyFile.init)
+    node = try options.start(keys: file, logSink: WarningSink(emit: output.emit)) { [startup] _ in
       startup.isReady
     }
+    keys = file.map { [node] in KeyReloader($0, on: node) }
   }
 
   var hasFailed: Bool { state.withLock { $0.hasFailed } }
@@ -67,6 +68,19 @@ final class NodeSession: Sendable {
 
   /// Blocks until the node has stopped, and returns its last line; handlers may still run.
   func waitForEnd() throws -> SessionLine { try state.wait { $0.end }.get() }
+
+  /// Reads the key file again, unless the caller expects other options; empty ones match any.
+  func reload(keyFile: String, mode: String) throws {
+    let settings: [(option: String, wanted: String, actual: String?)] = [
+      ("--key-file", ValueText.path(keyFile) ?? "", options.keyFile),
+      ("--encryption", mode, options.sealingMode.rawValue),
+    ]
+    for (option, wanted, actual) in settings where !wanted.isEmpty && wanted != actual {
+      let state = actual.map { "with \(option) \(Argument($0))" } ?? "without \(option)"
+      throw CommandError("the node runs \(state): restart it to use \(Argument(wanted))")
+    }
+    try keys?.reload()
+  }
 
   /// Prints a line; with `--fail-on-error`, an error makes the node leave.
   func emit(_ line: SessionLine) {
@@ -91,18 +105,19 @@ extension NodeSession {
       let task = try handler.install(on: node, timeout: options.handlerTimeout, output)
       state.withLock { $0.handlers.append(task) }
     }
-    if !options.handlers.isEmpty, options.keyFile == nil {
-      let text = "anyone who reaches \(node.address) can run the commands of --on: use --key-file"
+    if !options.handlers.isEmpty, node.sealingMode != .require {
+      let option = keys == nil ? "--key-file" : "--encryption require"
+      let text = "anyone who reaches \(node.address) can run the commands of --on: use \(option)"
       emit(SessionLine(warning: text))
     }
     if StandardInput.isTerminal, !options.isJSON { emit(.help) }
     let notices = node.events()
     for member in notices.members where !member.isSelf {
       emit(SessionLine(.joined(member.id), at: node))
-      for entry in member.entries { emit(SessionLine("set", entry, of: member.id)) }
+      for entry in member.entries { emit(line(for: .keySet(member.id, entry))) }
     }
     Task { await follow(notices) }
-    try signals.handle(reload: keys?.reloader(for: node)) { [self] number in
+    try signals.handle(reload: keys?.handleSignal) { [self] number in
       let name = StopSignals.name(number)
       let text = "on \(name); a second signal ends the process at once"
       emit(SessionLine("stopping", text, ["signal": name]))
@@ -137,6 +152,7 @@ extension NodeSession {
     case .ended: break
     case .alone(let failures):
       state.withLock { $0.hasMissedSeeds = !failures.isEmpty }
+      if !failures.isEmpty { node.listAsAlone(failures) }
       emit(SessionLine("alone", failures, first: ["no other node answers at the --join addresses"]))
       startup.finishJoin()
     case .failed(let failures):
@@ -164,13 +180,20 @@ extension NodeSession {
     }
   }
 
+  private func line(for event: Event) -> SessionLine {
+    guard options.hidesValues, case .keySet(let id, let entry) = event else {
+      return SessionLine(event, at: node)
+    }
+    return SessionLine(sizeOf: entry, of: id)
+  }
+
   private func follow(_ notices: EventStream) async {
     var lastConflict: JSON?
     for await notice in notices {
       switch notice {
       case .missed(let count, _): emit(SessionLine(droppedCount: count))
       case .event(let event):
-        let line = SessionLine(event, at: node)
+        let line = line(for: event)
         guard case .nameConflict = event else {
           emit(line)
           continue

@@ -97,6 +97,14 @@ extension SessionLine {
     self.init(eventName, text, id.fields.adding(entry.fields))
   }
 
+  /// Creates the line for an entry whose value must stay out of the log.
+  init(sizeOf entry: Entry, of id: MemberID) {
+    let size = entry.value.count
+    let text = "\(ByteText.word(id.name))  \(ByteText.word(entry.key)) (\(NumberText.bytes(size)))"
+    let fields: JSON = ["key": entry.key, "size": size, "version": entry.version]
+    self.init("set", text, id.fields.adding(fields))
+  }
+
   init(deleted key: String, version: Version, of id: MemberID) {
     let fields = id.fields.adding(["key": key, "version": version])
     self.init("deleted", "\(ByteText.word(id.name))  \(ByteText.word(key))", fields)

@@ -29,6 +29,8 @@ extension LogRecord {
       let end = field.name == "member" ? field.value.lastIndex(of: "#") : nil
       let value = field.value[..<(end ?? field.value.endIndex)]
         .replacing("`advertise`", with: "--advertise")
+        .replacing("`gossip.maximumPacketSize`", with: "--packet-size")
+        .replacing("`maximumPacketSize`", with: "--packet-size")
         .replacing("gossip.minorityWait", with: "--minority-wait")
       return (field.name, String(value))
     }

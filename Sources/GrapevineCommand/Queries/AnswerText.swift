@@ -8,21 +8,27 @@ enum AnswerText {
     let members = sorted(answer.list("members"), by: "name")
     let hasLeft = { (member: JSON) in member.string("state") == "left" }
     let zone = members.contains { $0.string("zone") != nil } ? ["zone"] : []
+    let hasReleases = members.contains { $0.string("release") != nil }
+    let isEncrypted = members.contains { $0.string("encryption") != nil }
     let rows = (members.filter { !hasLeft($0) } + members.filter(hasLeft)).map {
       member -> [String] in
       let keys = member.list("keys").map { "\($0.word("key"))=\(value(of: $0, limit: 24))" }
       let roundTrip = member["roundTripMilliseconds"].flatMap { 0..<1e9 ~= $0 ? $0.fixed(1) : nil }
-      return (["name", "address", "state", "role"] + zone).map(member.word) + [
-        age(member.count("ageSeconds")),
-        member.isTrue("self") ? "self" : roundTrip.map { "\($0)ms" } ?? "-",
-        member.word("lagVersions"), lockSummary(of: member),
-        (keys + omittedKeys(of: member)).joined(separator: ", "),
-      ]
+      let setup: [String] =
+        (hasReleases ? [member.word("release")] : [])
+        + (isEncrypted ? [encryption(of: member)] : [])
+      let facts: [String] =
+        (["name", "address", "state", "role"] + zone).map(member.word) + [
+          age(member.count("ageSeconds")),
+          member.isTrue("self") ? "self" : roundTrip.map { "\($0)ms" } ?? "-",
+          member.word("lagVersions"),
+        ]
+      let keyList = (keys + omittedKeys(of: member)).joined(separator: ", ")
+      return facts + setup + [lockSummary(of: member), keyList]
     }
-    let header =
-      ["NAME", "ADDRESS", "STATE", "SHARDING"] + zone.map { $0.uppercased() } + [
-        "AGE", "RTT", "LAG", "LOCKS", "KEYS",
-      ]
+    var header: [String] = ["NAME", "ADDRESS", "STATE", "SHARDING"] + zone.map { $0.uppercased() }
+    header += ["AGE", "RTT", "LAG"] + (hasReleases ? ["RELEASE"] : [])
+    header += (isEncrypted ? ["ENCRYPTION"] : []) + ["LOCKS", "KEYS"]
     return TextTable.lines([header] + rows, alignLeft: true)
   }
 
@@ -69,10 +75,7 @@ enum AnswerText {
       ["sent", "\(word("packetsOut")) packets, \(size("bytesOut"))"],
     ]
     if status.string("zone") != nil { rows.insert(["zone", word("zone")], at: 2) }
-    let problems = status.list("problems").map {
-      "\($0.word("kind")) \($0.word("name")): WARNING: \(($0.string("problem") ?? "").printable)"
-    }
-    return TextTable.lines(rows, alignLeft: true) + (problems.isEmpty ? [] : [""]) + problems
+    return TextTable.lines(rows, alignLeft: true) + setups(status) + problems(status)
       + majorities(status)
   }
 

@@ -1,3 +1,4 @@
+internal import Glibc
 internal import Grapevine
 internal import GrapevineCommandLine
 
@@ -23,6 +24,16 @@ extension PageSource {
     return answer
   }
 
+  /// Does the same, but gives the members a moment to name their releases.
+  func getWithReleases(_ path: String, having field: String) throws -> JSON {
+    var answer = try get(path, having: field)
+    for milliseconds: UInt32 in [10, 60, 330] where answer.isTrue("expectsReleases") {
+      usleep(milliseconds * 1_000)
+      answer = try get(path, having: field)
+    }
+    return answer
+  }
+
   /// Fetches the object at `path`; nil if the response is 404.
   func find(_ path: String, having field: String) throws -> JSON? {
     let (code, body) = try request(path)
@@ -43,5 +54,23 @@ struct InProcessPage: PageSource {
   func request(_ path: String) -> (code: Int, body: ArraySlice<UInt8>) {
     let response = node.statusPageResponse(for: path)
     return (response.status, response.body[...])
+  }
+}
+
+/// This host's node: its page, or else the socket of the packaged service.
+struct LocalPage: PageSource {
+  static let socketPath: String = "/run/grapevine/control"
+
+  let page: PageClient
+  let socket: ControlClient
+
+  var displayName: String { page.displayName }
+
+  func request(_ path: String) throws -> (code: Int, body: ArraySlice<UInt8>) {
+    let result = Result { try page.request(path) }
+    guard (try? result.get())?.code ?? 403 == 403, access(socket.path, F_OK) == 0 else {
+      return try result.get()
+    }
+    return try socket.request(path)
   }
 }

@@ -1,5 +1,7 @@
+internal import Glibc
 internal import Grapevine
 internal import GrapevineCommandLine
+internal import GrapevineCore
 
 /// Runs the commands that read the status page of a running node or of a temporary node.
 struct Query: Sendable {
@@ -25,38 +27,45 @@ struct Query: Sendable {
       command == .get ? (hasAddress ? 2...3 : 1...2) : 0...(hasAddress ? 1 : 0),
       of: command
     )
+    let isLocal = hasAddress && words.isEmpty
     let address = hasAddress && !words.isEmpty ? words.removeFirst() : ":7000"
     let client = try PageClient(address, timeout: options.timeout)
-    self.client = options.joinsCluster ? nil : options.controlClient as (any PageSource)? ?? client
+    let socket = ControlClient(path: LocalPage.socketPath, style: .pipe, timeout: options.timeout)
+    let page: any PageSource = isLocal ? LocalPage(page: client, socket: socket) : client
+    self.client = options.joinsCluster ? nil : options.controlClient as (any PageSource)? ?? page
     self.address = hasAddress ? AddressArgument.withPort(client.displayName) : nil
     operands = words
   }
 
   /// Runs the query and returns the exit status.
   func run(to output: QueryOutput = .standard) throws -> CInt {
-    if let client {
-      try run(on: client, to: output)
-      return 0
-    }
+    if let client { return try run(on: client, to: output) }
     var options = options
     options.node.joinAddresses += address.map { [$0] } ?? []
     return try CommandSession.run(options) { session in
       // This blocks a thread of the cooperative pool. That is acceptable, because only `watch` runs
       // for long, and `watch` stops on cancellation.
       try run(on: InProcessPage(node: session.node), to: .standard)
-      return 0
     }
   }
 
-  private func run(on page: any PageSource, to output: QueryOutput) throws {
+  private func run(on page: any PageSource, to output: QueryOutput) throws -> CInt {
     func show(_ answer: JSON, _ event: String, as lines: (JSON) -> [String]) throws {
       let json = { [answer.withCommonFields(event: event).printableLine] }
       try output.write(lines: options.isJSON ? json() : lines(answer))
     }
     switch command {
+    case .doctor:
+      let answer = try diagnosis(page)
+      try show(answer, "doctor", as: AnswerText.diagnosis)
+      return answer.list("problems").isEmpty ? 0 : 1
     case .members: try show(members(page), "members", as: AnswerText.members)
     case .status:
-      try show(page.get("/status", having: "fingerprint"), "status", as: AnswerText.status)
+      try show(
+        page.getWithReleases("/status", having: "fingerprint"),
+        "status",
+        as: AnswerText.status
+      )
     case .topics:
       try show(getIfSupported("/topics", "topics", page), "topics", as: AnswerText.topics)
     case .locks:
@@ -68,11 +77,28 @@ struct Query: Sendable {
       if let state = ["down": "is down", "left": "has left"][member.word("state")] {
         output.warn("\(member.word("name")) \(state), so this value may be out of date")
       }
-      guard options.isJSON || output.isTerminal else { return try output.write(key.valueBytes) }
+      guard options.isJSON || output.isTerminal else {
+        try output.write(key.valueBytes)
+        break
+      }
       let owner = member.members.filter { ["name", "generation", "state"].contains($0.name) }
       try show(key.adding(.object(owner)), "show") { [ByteText.formatted($0.valueBytes)] }
     default: try watch(page, output)
     }
+    return 0
+  }
+
+  private func diagnosis(_ page: any PageSource) throws -> JSON {
+    var answer = try getIfSupported("/doctor", "checkup", page)
+    let deadline = MachineClock.now + (options.timeout + .seconds(20))
+    while !answer.isTrue("complete") {
+      guard MachineClock.now < deadline else {
+        throw CommandError("\(page.displayName) did not finish its checkup")
+      }
+      usleep(100_000)
+      answer = try page.get("/doctor?checkup=\(answer.count("checkup") ?? 0)", having: "checkup")
+    }
+    return answer
   }
 
   private func watch(_ page: any PageSource, _ output: QueryOutput) throws {
@@ -107,7 +133,10 @@ struct Query: Sendable {
     let filters =
       options.states.map { "state=\($0)" }
       + options.keys.map { "has=\(PageClient.percentEncoded($0))" }
-    let answer = try page.get("/members?\(filters.joined(separator: "&"))", having: "members")
+    let answer = try page.getWithReleases(
+      "/members?\(filters.joined(separator: "&"))",
+      having: "members"
+    )
     guard filters.isEmpty || answer.isTrue("filtered") else { throw Self.outdatedError(page) }
     return answer.filtering("members") { client != nil || !$0.isTrue("self") }
   }

@@ -107,11 +107,13 @@ extension Engine {
         AntiEntropy.pull([peer], from: source, &node)
       }
     }
+    if isDirect, owner == nil || owner == .probe { detector.countAck(from: peer) }
     switch owner {
     case .probe: detector.handleAck(ack, from: peer, &node)
     case .challenge where !isDirect: detector.challenges.handleRelayedAck(ack, &node)
     case .timedPing where isDirect: detector.timedPing.receive(ack, &node)
     case .reach: queries.reachability.handleAck(ack, from: peer, &node)
+    case .checkup where isDirect: queries.checkups.handleAck(ack)
     case .takeover: completeTakeover(names.handleAck(ack, &node))
     case .addressCheck: names.addressChecks.recordAck(ack.sequence, from: peer)
     case .link: replication.handleAck(ack, from: peer, networkHealth, &node)

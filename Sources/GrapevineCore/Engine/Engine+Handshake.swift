@@ -23,6 +23,7 @@ extension Engine {
     let (id, isInbound) = (session.id, session.isInbound)
     guard hello.label == node.outbox.label else {
       node.metrics.drops[.wrongLabel] += 1
+      queries.checkups.recordDrop(.wrongLabel, from: session.endpoint)
       isInbound
         ? refuse(id, [RefusalCode.wrongLabel.rawValue]) : fail(id, .wrongLabel, .abort)
       return

@@ -1,4 +1,4 @@
-// Answers lock and version requests from peers, and routes the replies to this node's own requests.
+// Answers the requests of peers, and routes the replies to this node's own requests.
 extension Engine {
   mutating func ask(_ outgoing: [InquiryBatch]) {
     for batch in outgoing { inquiries.ask(batch, &node) }
@@ -31,6 +31,10 @@ extension Engine {
     case .lock(let lock): .lock(locks.answer(single: lock, to: peer, &node))
     case .locks(let batch): .locks(locks.answer(batch, to: peer, &node))
     case .lease(let lease): .lease(locks.answer(lease, to: peer, &node))
+    case .echo(let echo):
+      .echo(Echo(packetSize: min(echo.packetSize, node.configuration.maximumPacketSize)))
+    case .report(let checkup, let page):
+      .report(queries.checkups.page(page, for: checkup, of: peer, &node))
     case .relayed(let inner, _): answer(inner, to: peer)
     }
   }
@@ -59,6 +63,8 @@ extension Engine {
     case .lock(let lock): locks.handle(single: lock, sequence, from: peer, &node)
     case .locks(let batch): locks.handle(batch, sequence, from: peer, &node)
     case .lease(let lease): locks.handle(lease, sequence, from: peer, &node)
+    case .echo(let echo): queries.checkups.handle(echo, sequence, from: peer, &node)
+    case .report(let page): queries.checkups.handle(page, sequence, from: peer, &node)
     }
   }
 

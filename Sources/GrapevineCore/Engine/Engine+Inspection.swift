@@ -80,7 +80,7 @@ extension Engine {
     for wait in queries.replication.waits { earliest = min(earliest, wait.dueAt) }
     for reach in queries.reachability.checks { earliest = min(earliest, reach.deadline) }
     for takeover in names.takeovers { earliest = min(earliest, takeover.dueAt) }
-    earliest = min(earliest, locks.earliestTimer)
+    earliest = min(earliest, locks.earliestTimer, queries.checkups.nextDue)
     return node.phase == .active ? min(earliest, state.nextDue) : earliest
   }
 

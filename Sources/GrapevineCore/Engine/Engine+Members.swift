@@ -173,6 +173,7 @@ extension Engine {
   mutating func forgetMember(_ key: MemberKey) {
     detector.forget(key, &node)
     inquiries.forget(key)
+    queries.checkups.releases[key] = nil
     locks.forget(key, &node)
     names.forget(key)
     messaging.forget(key)

@@ -66,15 +66,16 @@ extension Engine {
   /// Cancels a call; no further outcome follows.
   package mutating func cancelCall(_ id: CallID) { messaging.cancel(id, at: node.clock) }
 
-  /// Returns whether all live members have acknowledged all of this node's messages.
+  /// Returns whether the live members have acknowledged all of this node's messages.
   ///
+  /// Members that have stalled on a broadcast don't count; see ``laggards(on:)``.
   /// If not, ``MessageEvent/progress`` signals when to check again.
   package mutating func hasDeliveredMessages() -> Bool {
     node.isSuperseded || messaging.isDelivered(&node)
   }
 
-  /// Returns the live members that lack broadcasts, but that ``hasDeliveredMessages()`` ignores.
-  package mutating func abandonedMembers(on topic: String) -> [MemberID] {
-    messaging.abandonedMembers(on: topic, &node)
+  /// Returns the live members that lack broadcasts, and for how long each has never replied.
+  package mutating func laggards(on topic: String) -> [(id: MemberID, silence: TimeAmount)] {
+    messaging.laggards(on: topic, &node)
   }
 }

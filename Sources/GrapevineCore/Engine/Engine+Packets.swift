@@ -62,6 +62,7 @@ extension Engine {
       detector.recordHeard(header.sender, isScheduled: isScheduled, &node)
     } catch {
       node.metrics.drops[error.reason] += 1
+      queries.checkups.recordDrop(error, from: source)
     }
   }
 

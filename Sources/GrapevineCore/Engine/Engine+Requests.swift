@@ -151,5 +151,7 @@ extension Engine {
     queries.reachability.cancel(ticket, &node)
   }
 
+  package var hasRoomForReachabilityCheck: Bool { queries.reachability.hasRoom(node) }
+
   package var reachabilityCheckLimit: Int { node.configuration.reachabilityCheckLimit }
 }

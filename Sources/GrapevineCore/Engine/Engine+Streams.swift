@@ -116,6 +116,10 @@ extension Engine {
     case .join(let ticket): joins.finish(ticket, .failed(failure), &node)
     case .liveness: liveness.handleFailure(failure, of: session, &node)
     case .exitCheck: detector.exits.handle(.failure(failure), of: id, &node)
+    case .checkup:
+      if failure == .busy, let peer = session.peer {
+        queries.checkups.handleStreamAnswer(from: peer)
+      }
     case .leave: finishLeaveStream(id)
     case .nameCheck: handleNameCheckFailure(failure)
     case .takeover:
@@ -140,6 +144,7 @@ extension Engine {
     if isSelf { heartbeats.removeSeeds { $0 == session.endpoint } }
     switch session.owner {
     case .reachability: queries.reachability.handleStreamReply(on: session.id, from: key, &node)
+    case .checkup where key == session.peer: queries.checkups.handleStreamAnswer(from: key)
     case .probe: handleProbeAnswer(on: session.id, from: key)
     case .exitCheck: detector.exits.handle(.success(key), of: session.id, &node)
     case .takeover where !isSelf:

@@ -63,6 +63,7 @@ package struct Engine: Sendable {
     heartbeats.rescheduleRound(at: node.clock)
     detector.handlePause(lateness: lateness, since: before, &node)
     locks.handlePause(lateness: lateness, &node)
+    queries.checkups.reporter.pausedAt = node.clock
   }
 }
 
@@ -103,7 +104,8 @@ extension Engine {
     if node.clock >= replication.pushesDueAt { replication.advancePushes(networkHealth, &node) }
     replication.sendDuePulls(&node)
     ask(queries.replication.advance(&node))
-    queries.reachability.advance(&node)
+    if !queries.reachability.checks.isEmpty { queries.reachability.advance(&node) }
+    if node.clock >= queries.checkups.nextDue { ask(queries.checkups.advance(&node)) }
     ask(locks.advance(&node))
     if node.clock >= messaging.nextDue { messaging.advance(&node) }
     advanceLeave()

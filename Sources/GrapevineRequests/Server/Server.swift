@@ -104,6 +104,8 @@ extension Server {
   /// The number of requests whose handlers haven't started.
   package var waitingCount: Int { counts.waiting.count }
 
+  package var hasStuckHandlers: Bool { counts.abandoned > 0 }
+
   /// Whether no request is open, apart from abandoned ones.
   package var isIdle: Bool { requests.count == counts.abandoned }
 }

@@ -12,7 +12,7 @@ import Testing
 
   @Test func `Each failed handler is counted, and one of each topic is logged`() async throws {
     try await withTestCluster(size: 1, configure: warnings.configure) { cluster in
-      let (node, count) = (cluster.nodes[0], FailureLog.recordLimit + 1)
+      let (node, count) = (cluster.nodes[0], ProblemList.kindLimit + 1)
       let question = ClusterQuestion<Int, Int>("topic-0")
       try node.answer(question) { _, _ in throw JoinFailure.busy }
       for _ in 0..<2 { _ = try? await node.ask(question, 1, to: node.name, timeout: testTimeout) }
@@ -20,7 +20,7 @@ import Testing
       for number in 0..<count {
         node.hub.failures.record(
           \.failedHandlers,
-          of: "topic-\(number)",
+          as: .init(.handler, "topic-\(number)"),
           .warning,
           "a handler failed",
           [:]
@@ -29,7 +29,7 @@ import Testing
       node.log.write(.warning, "the end", [:])
       try await cluster.until(timeout: testTimeout) { warnings.count(of: "the end") == 1 }
       #expect(node.metrics.failures?.failedHandlers == count + 2)
-      #expect(warnings.count(of: "a handler failed") == FailureLog.recordLimit)
+      #expect(warnings.count(of: "a handler failed") == ProblemList.kindLimit)
     }
   }
 

@@ -33,6 +33,13 @@ extension MetricFamily.Label {
     return constant
   }
 
+  /// Joins a user's labels and a sample's own; `name` isn't reserved, so it can be in both.
+  package static func joined(_ constant: [Self], _ own: [Self]) -> [Self] {
+    constant.map { label in
+      own.contains { $0.name == label.name } ? Self("exported_" + label.name, label.value) : label
+    } + own
+  }
+
   private static func sanitized(_ name: String) -> String {
     var bytes = name.utf8.map { byte in
       switch byte {

@@ -1,4 +1,5 @@
 public import GrapevineCore
+import GrapevineTransport
 
 /// Diagnoses which network paths to a member work.
 extension Node {
@@ -38,8 +39,23 @@ extension Node {
       }
       return .reachability(ticket)
     }
+    hub.checkWaiters.wake()
     guard case .reachabilityChecked(_, let result)? = event else { throw .closed(self.name) }
     return result
+  }
+
+  /// Does the same, but waits while other checks use up the limit.
+  package func reachabilityInTurn(of name: String) async throws(NodeError) -> Reachability {
+    defer { hub.checkWaiters.wake() }
+    while true {
+      do { return try await reachability(of: name) } catch {
+        guard error.code == .busy, !Task.isCancelled else { throw error }
+      }
+      // The protocol's own streams can use up the limit too, and their end wakes nobody.
+      await hub.checkWaiters.wait(until: MonotonicClock.now() + .seconds(2), on: loop) {
+        runtime.inspectEngine { engine, _ in engine.hasRoomForReachabilityCheck }
+      }
+    }
   }
 }
 

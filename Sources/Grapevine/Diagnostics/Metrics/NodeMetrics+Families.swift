@@ -22,7 +22,7 @@ extension NodeMetrics {
     listMajorities(in: &list)
     messages?.list(in: &list)
     listPeers(in: &list)
-    return list.families
+    return list.families + (problems ?? []).families()
   }
 
   private func listNode(in list: inout FamilyList) {

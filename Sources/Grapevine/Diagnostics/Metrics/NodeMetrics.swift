@@ -38,6 +38,8 @@ public struct NodeMetrics: Sendable, Hashable, Codable {
   public let isInMinority: Bool?
   /// The members whose changes don't arrive; nil only in metrics decoded from an older release.
   public let stalledReplicas: [StalledReplica]?
+  /// The node's ``Node/problems``; nil only in metrics decoded from an older release.
+  public let problems: [Problem]?
   /// How often the work on a lock's key outlasted its drain period; nil only in metrics decoded
   /// from a release without this counter.
   public let drainOverrunCount: Int?
@@ -126,6 +128,7 @@ extension Node {
       majorities: report.locks.majorities.map(NodeMetrics.Majority.init),
       isInMinority: report.locks.isInMinority,
       stalledReplicas: report.stalls.map(NodeMetrics.StalledReplica.init),
+      problems: problems,
       drainOverrunCount: hub.drainOverrunCount,
       undecodableValueCount: hub.decodingFailures.count,
       failures: hub.failures.counts,

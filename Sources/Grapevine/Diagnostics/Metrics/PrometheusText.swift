@@ -78,7 +78,8 @@ struct PrometheusPage {
       let index = sectionIndex(of: family)
       for sample in family.samples {
         let own = sample.labels.filter { label == nil || $0.name != label?.name }
-        sections[index] += Self.line(family.name, shared + own, sample.value)
+        let labels = MetricFamily.Label.joined(shared, own)
+        sections[index] += Self.line(family.name, labels, sample.value)
       }
     }
   }

@@ -47,6 +47,24 @@ struct ClusterView {
     json.add("bytesIn", report.metrics.packetBytesIn + report.metrics.streamBytesIn)
     json.add("bytesOut", report.metrics.packetBytesOut + report.metrics.streamBytesOut)
     writeMajorities(to: &json)
+    writeSetup(of: engine.localSummary(now: now), to: &json)
+    let groups = Dictionary(grouping: engine.memberSummaries(now: now).filter(\.isLive)) {
+      "\(engine.release(of: $0.id) ?? "") \($0.sealing?.summary ?? "")"
+    }
+    json.add("setups", each: groups.sorted { $0.key < $1.key }.map(\.value)) { json, members in
+      writeSetup(of: members[0], to: &json)
+      json.add("count", members.count)
+      json.add("members", texts: members.prefix(Self.setupNameLimit).map(\.name))
+    }
+  }
+
+  /// How many of the members with the same release, mode and keys the status names.
+  private static var setupNameLimit: Int { 8 }
+
+  private func writeSetup(of member: Member, to json: inout JSONObject) {
+    json.add("release", engine.release(of: member.id))
+    json.add("encryption", member.sealing?.mode.rawValue)
+    json.add("keyIDs", texts: member.sealing?.all.map(\.description) ?? [])
   }
 
   func writeMembers(_ filter: MemberFilter, to json: inout JSONObject) {
@@ -95,6 +113,7 @@ struct ClusterView {
     json.add("generation", member.generation)
     json.add("address", member.address.description)
     json.add("zone", member.zone)
+    writeSetup(of: member, to: &json)
     json.add("self", member.isSelf)
     json.add("state", state(of: member))
     json.add("role", member.shardState.description)

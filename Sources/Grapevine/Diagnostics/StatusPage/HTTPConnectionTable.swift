@@ -226,12 +226,3 @@ extension HTTPConnectionTable {
       ?? exchanges.first { $0.host == host }
   }
 }
-
-extension [Endpoint] {
-  /// The most frequent element; ties go to the first.
-  var mostFrequent: Endpoint? {
-    let counts = Dictionary(map { ($0, 1) }, uniquingKeysWith: +)
-    let most = counts.values.max()
-    return first { counts[$0] == most }
-  }
-}

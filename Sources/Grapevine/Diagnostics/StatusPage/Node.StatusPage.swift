@@ -7,6 +7,7 @@ extension Node {
   ///
   /// - `/` shows the cluster in a browser.
   /// - `/members`, `/members/NAME`, `/locks`, `/topics`, `/status` and `/changes` return JSON.
+  /// - `/doctor` asks all members for their problems.
   /// - `/metrics` returns the metrics in the Prometheus text format.
   /// - `/live` and `/ready` answer health probes.
   ///

@@ -8,7 +8,8 @@ struct StatusRoutes: Sendable {
   let startedAt = MonotonicClock.now()
   /// The time by which the program has had the chance to call `serve`.
   let workStartsBy: Locked<Instant> = Locked(.zero)
-  let commands: Locked<[CommandHealth.Row]> = Locked([])
+  /// The commands whose metric shows a zero while they work.
+  let commands: Locked<[ProblemList.Key]> = Locked([])
 
   func respond(to request: HTTPRequest, for node: Node) throws(HTTPResponse) -> HTTPResponse {
     let key = request.value(of: "key")
@@ -26,9 +27,11 @@ struct StatusRoutes: Sendable {
     case "/metrics":
       let metrics = try request.flag("peers") ?? true ? node.metrics : node.metrics.withoutPeers
       var page = PrometheusPage([:])
-      page.write(metrics.families + commands.withLock { $0 }.families)
+      let problems = (metrics.problems ?? []).families(commands: commands.withLock { $0 })
+      page.write(metrics.families.filter { $0.name != [Problem].metricName } + problems)
       return .text(page.text, type: "text/plain; version=0.0.4")
     case "/status": return statusResponse(node)
+    case "/doctor": return node.doctorResponse(checkup: request.value(of: "checkup"))
     case "/changes":
       guard let number = Int(request.value(of: "after") ?? "0"), number >= 0 else {
         return .error(.badRequest, "“after” must be the number of a change, such as 0")
@@ -45,13 +48,18 @@ struct StatusRoutes: Sendable {
       if let name = request.value(of: "name") { return memberResponse(name, key, node) }
       let filter = try MemberFilter(request)
       node.runtime.withEngine { $0.measureRoundTrips(now: $1) }
-      return .json { ClusterView(of: node).writeMembers(filter, to: &$0) }
+      let expectsReleases = node.runtime.withEngine { $0.askForReleases(now: $1) }
+      return .json { json in
+        ClusterView(of: node).writeMembers(filter, to: &json)
+        json.add("expectsReleases", expectsReleases)
+      }
     case _ where request.path.utf8.starts(with: "/members/".utf8):
       let name = String(decoding: request.path.utf8.dropFirst("/members/".count), as: UTF8.self)
       return memberResponse(name, key, node)
     default:
       let paths =
-        "/, /members, /members/NAME, /locks, /topics, /status, /changes, /metrics, /live and /ready"
+        "/, /members, /members/NAME, /locks, /topics, /status, /doctor, /changes, /metrics, "
+        + "/live and /ready"
       return .error(.notFound, "there is no “\(request.path)”: the paths are \(paths)")
     }
   }
@@ -87,9 +95,11 @@ struct StatusRoutes: Sendable {
 
   private func statusResponse(_ node: Node) -> HTTPResponse {
     let status = if case .nameTaken = node.status { "nameTaken" } else { "\(node.status)" }
+    let expectsReleases = node.runtime.withEngine { $0.askForReleases(now: $1) }
     return .json { json in
       ClusterView(of: node).writeStatus(to: &json)
-      commands.withLock { $0 }.write(to: &json)
+      json.add("problems", each: node.problems) { $1.write(to: &$0) }
+      json.add("expectsReleases", expectsReleases)
       json.add("status", status)
       json.add("ready", notReadyReason(node) == nil)
       json.add("encrypted", node.sealing != nil)

@@ -30,6 +30,8 @@ final class DecodingFailures: Sendable {
       }
       return state.logged.insert(source).inserted
     }
+    let cause = "the member's values don't decode as \(type)"
+    log.problems.record(Problem(.decoding, member.name, cause: cause), .recurring)
     guard isFirst else { return }
     log.write(
       .warning,

@@ -12,7 +12,7 @@ final class Subscriber: Sendable {
   private let call: Call = Call()
 
   private final class Call: Sendable {
-    /// When the watcher's running call began; zero if there is none, or it has been reported.
+    /// When the watcher's running call began; zero if there is none, and `max` once reported.
     let nanoseconds: Atomic<UInt64> = Atomic(0)
   }
 
@@ -50,18 +50,22 @@ final class Subscriber: Sendable {
   func reportIfStuck(to failures: FailureLog) {
     let start = Instant(nanoseconds: call.nanoseconds.load(ordering: .relaxed))
     guard start > .zero, MonotonicClock.now().since(start) >= Self.stuckThreshold,
-      call.nanoseconds.exchange(0, ordering: .relaxed) == start.nanoseconds
+      call.nanoseconds.compareExchange(
+        expected: start.nanoseconds,
+        desired: .max,
+        ordering: .relaxed
+      ).exchanged
     else { return }
     failures.record(
       \.stuckWatchers,
-      of: "",
+      as: .init(.stuck),
       .warning,
       "a watcher blocks, and delays all others",
       [
         "duration": Duration(MonotonicClock.now().since(start)).readable,
         "fix": "do slow work in a task, or read events() instead",
       ]
-    )
+    ) { [call] _, _ in call.nanoseconds.load(ordering: .relaxed) == .max }
   }
 
   /// Stops accepting events, and triggers delivery of the queued ones.

@@ -46,11 +46,7 @@ extension Node {
     let failures = attempts.flatMap(\.failures)
     let isFirst = attempts.suggestsFirstNode
     if isFirst, !failures.isEmpty, hub.status == .active, !Task.isCancelled, liveMemberCount == 1 {
-      log.write(
-        .warning,
-        "no other node answers: this node is alone and keeps trying",
-        ["addresses": failures.map(\.description).joined(separator: "; ")]
-      )
+      log.reportAlone(failures)
       return []
     }
     for failure in failures { log.write(.warning, failure) }

@@ -209,11 +209,13 @@ extension SeedRefresher {
         }
         if lastRound >= warnsAt, let obstacle, obstacle != reported {
           reported = obstacle
-          log.write(
+          log.report(
+            .init(.alone),
+            .lasting,
             .warning,
             "this node waits until it has found its cluster",
             ["reason": ([obstacle.rawValue] + failures.map(\.description)).joined(separator: "; ")]
-          )
+          ) { engine, _ in engine.searchObstacle != nil }
         }
         contactUnknown(reportingTo: isFirst ? firstContact : nil)
         isFirst = false
@@ -261,13 +263,9 @@ extension SeedRefresher {
   ///
   /// A single failure doesn't merit a warning, because the seed is retried.
   private func warnOfFailingSeeds() -> Bool {
-    let failures = failures.map(\.description)
+    let failures = failures
     guard hasSeeds, !failures.isEmpty else { return false }
-    log.write(
-      .warning,
-      "no other node answers: this node is alone and keeps trying",
-      ["addresses": failures.joined(separator: "; ")]
-    )
+    log.reportAlone(failures)
     return true
   }
 
@@ -345,7 +343,9 @@ extension SeedRefresher {
       do throws(AddressProblem) {
         try provided.insert(PeerAddress.parse(text, defaultPort: port))
       } catch {
-        log.write(
+        log.report(
+          .init(.seed, text),
+          .recurring,
           .warning,
           "a seed is not an address",
           ["seed": text, "reason": error.description]

@@ -102,8 +102,7 @@ struct Departure: Sendable {
     }
   }
 
-  /// Waits until all live members have acknowledged the node's messages, and returns whether they
-  /// did.
+  /// Waits until the live members have the node's messages or have stalled; false after `limit`.
   @discardableResult
   func waitForDelivery(atMost limit: Duration = timeout) async -> Bool {
     await wait(

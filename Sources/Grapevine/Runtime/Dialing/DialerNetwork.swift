@@ -62,13 +62,24 @@ final class DialerNetwork: SubstituteNetwork, SubstituteListener {
         try await bridge.dial(address, with: dialer)
         if !bridge.hasResponse, MonotonicClock.now() >= hangsAt { throw NoAnswer() }
       } catch {
-        if !bridge.hasResponse, let reason = failures.withLock({ $0.record(error, at: address) }) {
-          let fields: KeyValuePairs = ["address": "\(address)", "reason": reason]
-          log.write(.warning, "could not open a stream", fields)
-        }
+        if !bridge.hasResponse { Self.report(error, at: address, failures, log) }
       }
       if bridge.hasResponse { failures.withLock { $0.forget(address) } }
     }
     return StreamConnection(end, descriptor, target: address)
+  }
+
+  private static func report(
+    _ error: any Error,
+    at address: Endpoint,
+    _ failures: Locked<DialFailures>,
+    _ log: NodeLog
+  ) {
+    let cause = "could not open a stream: \(error)".shortened(to: MemberReport.textLimit)
+    log.problems.record(Problem(.dial, "\(address)", cause: cause), .repeated) { engine, _ in
+      engine.hasLiveMember(at: address)
+    }
+    guard let reason = failures.withLock({ $0.record(error, at: address) }) else { return }
+    log.write(.warning, "could not open a stream", ["address": "\(address)", "reason": reason])
   }
 }

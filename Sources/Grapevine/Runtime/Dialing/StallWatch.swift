@@ -11,13 +11,10 @@ final class StallWatch: Sendable {
     var sampleStartedAt: Instant = .zero
     var isSampling: Bool = false
     var nextReportAt: Instant = .zero
-    var nextWarningAt: Instant = .zero
   }
 
   /// How often a sample queues for a thread, which is about as often as a ping and its ack do.
   private static let hopCount: Int = 4
-  /// How long the tasks must have run on time before another stall is logged.
-  private static let warningGap: TimeAmount = .seconds(10)
 
   private let state: Locked<State> = Locked(State())
   private let interval: TimeAmount
@@ -53,10 +50,7 @@ final class StallWatch: Sendable {
       return nil
     }
     guard let length, report(length) else { return }
-    let allowedAt = state.withLock {
-      exchange(&$0.nextWarningAt, with: now.advanced(by: Self.warningGap))
-    }
-    if now >= allowedAt { log.write(.warning, "busy tasks hold up the transport", [:]) }
+    log.report(.init(.tasks), .recurring, .warning, "busy tasks hold up the transport", [:])
   }
 
   private func sample() async {

@@ -38,21 +38,19 @@ package final class NodeSealing: Sendable {
     return MemberSealing(mode: mode, primary: keys.primary, all: keys.all)
   }
 
-  /// Counts refused packets or streams.
-  ///
-  /// To prevent log flooding, a fault is logged only when its count reaches the next power of two.
-  func recordRefusal(_ kind: RefusedInput, _ fault: SealFault, count: Int = 1) {
-    let (before, after) = metrics.withLock { metrics in
-      let before = metrics[kind][fault]
-      metrics[kind][fault] = before + count
-      return (before, before + count)
+  /// Counts refused packets or streams, and reports the sender of one of them.
+  func recordRefusal(
+    _ kind: RefusedInput,
+    _ fault: SealFault,
+    from sender: Endpoint?,
+    count: Int = 1
+  ) {
+    let total = metrics.withLock { metrics in
+      metrics[kind][fault] += count
+      return metrics[kind][fault]
     }
-    guard before.leadingZeroBitCount != after.leadingZeroBitCount else { return }
-    log?.write(
-      .warning,
-      "refused a \(kind)",
-      ["reason": fault.rawValue, "count": "\(after)"]
-    )
+    log?.recordRefusal(kind, fault.rawValue, from: sender?.address ?? "unknown", count: total)
+    log?.wake()
   }
 
   /// Returns whether a packet with this head belongs to this node's own session.

@@ -28,11 +28,13 @@ extension PacketOpener {
     let keys = sealing.sealer.keys
     let acceptsPlain = sealing.mode != .require
     var counts = SealingMetrics()
+    var lastRefused: [SealFault: Int] = [:]
     for index in 0..<inbox.count where !inbox.isTruncated(at: index) {
       inbox.withDatagram(at: index) { bytes in
         guard bytes.count > 0, bytes[0] == SealHead.magic else {
           guard acceptsPlain else {
             counts.refusedPackets[.plain] += 1
+            lastRefused[.plain] = index
             return
           }
           counts.packetsTakenPlain += 1
@@ -44,6 +46,7 @@ extension PacketOpener {
           counts.packetsOpened += 1
         } catch {
           counts.refusedPackets[error] += 1
+          lastRefused[error] = index
         }
       }
     }
@@ -54,7 +57,8 @@ extension PacketOpener {
     }
     guard counts.refusedPackets.total > 0 else { return }
     for fault in SealFault.allCases where counts.refusedPackets[fault] > 0 {
-      sealing.recordRefusal(.packet, fault, count: counts.refusedPackets[fault])
+      let sender = lastRefused[fault].flatMap(inbox.source)
+      sealing.recordRefusal(.packet, fault, from: sender, count: counts.refusedPackets[fault])
     }
   }
 

@@ -22,7 +22,7 @@ final class RingLog: Sendable {
   func recordStuckLoad(of key: String) {
     hub.failures.record(
       \.stuckLoads,
-      of: ring,
+      as: .init(.stuck, ring, variant: "load"),
       .warning,
       "a shard is still loading",
       ["shard": key, "fix": "find out what `load` waits for"]
@@ -32,7 +32,7 @@ final class RingLog: Sendable {
   func recordStoreError(_ error: any Error, of key: String) {
     hub.failures.record(
       \.failedAcquisitions,
-      of: ring,
+      as: .init(.store, ring),
       .warning,
       "the lock store failed",
       ["ring": ring, "key": key, "reason": "\(error)"]

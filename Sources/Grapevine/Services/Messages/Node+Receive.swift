@@ -33,10 +33,11 @@ extension Node {
     onMissed: (@Sendable (_ count: Int) async -> Void)? = nil
   ) throws(NodeError) -> WatchToken {
     let messages = try messages(topic)
+    let problem = ProblemList.Key(.stuck, topic, variant: "receiver")
     let watchdog = Watchdog(on: loop) { [failures = hub.failures] in
       failures.record(
         \.stuckHandlers,
-        of: topic,
+        as: problem,
         .warning,
         "a receiver is stuck on one message",
         ["topic": topic, "fix": "find out what the handler waits for"]
@@ -46,7 +47,7 @@ extension Node {
       defer { watchdog.stop() }
       while let (notice, call) = await messages.next() {
         watchdog.beginRun()
-        defer { watchdog.endRun() }
+        defer { if watchdog.endRun() { log.problems.end(problem) } }
         switch notice {
         case .message(let message):
           if let tracer, let call {

@@ -98,14 +98,14 @@ extension Node {
     }
   }
 
-  /// Waits until all live members have acknowledged this node's messages; false after `limit`.
+  /// Waits until the live members have this node's messages or have stalled; false after `limit`.
   package func waitForDelivery(atMost limit: Duration) async -> Bool {
     await Departure(node: self, drain: .zero).waitForDelivery(atMost: limit)
   }
 
-  /// Returns the live members that lack broadcasts, but have stalled too long to be awaited.
-  package func abandonedMembers(on topic: String) -> [MemberID] {
-    runtime.withEngine { engine, _ in engine.abandonedMembers(on: topic) }
+  /// Returns the live members that lack broadcasts, and for how long each has never replied.
+  package func laggards(on topic: String) -> [(id: MemberID, silence: TimeAmount)] {
+    runtime.withEngine { engine, _ in engine.laggards(on: topic) }
   }
 }
 

@@ -27,6 +27,7 @@ final class Responder: Sendable {
     fileprivate var wakesAt: Instant = .zero
     /// Whether no more calls will arrive.
     fileprivate var isFinished: Bool = false
+    fileprivate var wasStuck: Bool = false
 
     fileprivate var isDone: Bool { isFinished && server.isIdle && unstarted.isEmpty }
   }
@@ -38,6 +39,8 @@ final class Responder: Sendable {
   private let state: Locked<State>
   private let starter: Waiters = Waiters()
   private let timer: Waiters = Waiters()
+  /// Whether a handler is stuck; a problem reads this without retaining the handlers.
+  private let isStuck: Locked<Bool> = Locked(false)
 
   init(topic: String, rules: ServerRules, handler: Handler?, sender: MessageSender) {
     (self.topic, self.handler, self.sender) = (topic, handler, sender)
@@ -83,6 +86,10 @@ extension Responder {
       body(&state, MonotonicClock.now())
       for action in state.server.takeActions() {
         if let effect = prepare(action, &state) { effects.append(effect) }
+      }
+      if state.wasStuck != state.server.hasStuckHandlers {
+        state.wasStuck.toggle()
+        isStuck.withLock { $0.toggle() }
       }
       if startsHandlers { startHandlers(&state) }
       let wakesStarter = !state.unstarted.isEmpty || state.isDone
@@ -200,10 +207,10 @@ extension Responder {
   private func recordStuckHandler(among count: Int) {
     sender.hub.failures.record(
       \.stuckHandlers,
-      of: topic,
+      as: .init(.stuck, topic),
       .warning,
       "a handler still runs after its caller's timeout",
       ["topic": topic, "count": "\(count)", "fix": "find out what the handler waits for"]
-    )
+    ) { [isStuck] _, _ in isStuck.withLock { $0 } }
   }
 }

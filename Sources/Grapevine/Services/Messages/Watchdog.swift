@@ -28,7 +28,8 @@ final class Watchdog: Sendable {
     }
   }
 
-  func endRun() { state.withLock { $0.dueAt = nil } }
+  /// Returns whether the run was reported.
+  func endRun() -> Bool { state.withLock { $0.dueAt.take() == nil } }
 
   func stop() { state.withLock { $0.timer }?.cancel() }
 
@@ -37,13 +38,13 @@ final class Watchdog: Sendable {
     var wakesAt: Instant? = MonotonicClock.now() + Self.limit
     while let time = wakesAt, !Task.isCancelled {
       await loop.wait(for: Promise(), until: time)
-      let isStuck = state.withLock { state in
+      state.withLock { state in
         let isStuck = state.dueAt ?? .never <= MonotonicClock.now()
         if isStuck || state.dueAt == nil { state = State() }
         wakesAt = state.dueAt
-        return isStuck
+        // Report under the lock, so that the end of the run can't come first.
+        if isStuck { report() }
       }
-      if isStuck { report() }
     }
   }
 }

@@ -92,6 +92,7 @@ extension ShardServer {
 
   private func loadUntilCancelled(_ lock: OwnershipLock) async -> Shard? {
     let number = number(of: lock)
+    defer { node.log.problems.end(.init(.stuck, ring.prefix, variant: "load")) }
     while lock.isInUse, !Task.isCancelled {
       do {
         let delay = responder.read { $0.loadDelay(ofShard: number) }
@@ -104,7 +105,7 @@ extension ShardServer {
         responder.read { $0.setLoadFailure(reason, ofShard: number) }
         node.hub.failures.record(
           \.failedLoads,
-          of: ring.prefix,
+          as: .init(.load, ring.prefix),
           .warning,
           "a shard failed to load: this node keeps trying",
           ["shard": lock.key, "reason": reason]

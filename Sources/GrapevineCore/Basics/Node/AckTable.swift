@@ -15,6 +15,8 @@ struct AckTable: Sendable {
     case reach
     /// The user requested round-trip measurements.
     case roundTrips
+    /// A checkup tests a path.
+    case checkup
     /// A new instance claims the name of the pinged member.
     case takeover
     /// A member's packets come from an unexpected address.
@@ -27,7 +29,7 @@ struct AckTable: Sendable {
     /// An owner must do so if peers or users control how often it pings.
     fileprivate var removesOwnEntries: Bool {
       switch self {
-      case .challenge, .relay, .reach, .takeover, .link: true
+      case .challenge, .relay, .reach, .checkup, .takeover, .link: true
       case .probe, .timedPing, .damping, .roundTrips, .addressCheck: false
       }
     }

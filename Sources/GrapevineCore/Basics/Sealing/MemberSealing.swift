@@ -41,6 +41,11 @@ extension MemberSealing {
     all.prefix(Self.keyLimit).reduce(mode.rawValue) { "\($0) \($1)" }
   }
 
+  /// The same with the other keys sorted, so that equal keyrings look equal.
+  package var summary: String {
+    MemberSealing(mode: mode, primary: primary, all: all.sorted()).text
+  }
+
   /// The maximum number of keys that a member announces.
   package static let keyLimit = 16
   /// The maximum size of ``text``, in bytes.

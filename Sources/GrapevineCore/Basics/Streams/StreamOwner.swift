@@ -16,6 +16,8 @@ enum StreamOwner: Sendable, Hashable {
   case exitCheck
   /// The user checks whether a member is reachable.
   case reachability
+  /// A checkup tests a path.
+  case checkup
   /// This node checks on another process that has the same name.
   case nameCheck
   /// This node checks on a member whose name a new instance claims.
@@ -28,7 +30,7 @@ enum StreamOwner: Sendable, Hashable {
   /// The streams of the other owners have separate limits.
   var sharesOutboundLimit: Bool {
     switch self {
-    case .peer, .liveness, .exitCheck: false
+    case .peer, .liveness, .exitCheck, .checkup: false
     default: true
     }
   }

@@ -11,3 +11,11 @@ extension RandomAccessCollection where Index == Int {
     return lower
   }
 }
+
+extension Array where Element: Hashable {
+  /// The most frequent element; ties go to the first.
+  package var mostFrequent: Element? {
+    let counts = Dictionary(map { ($0, 1) }, uniquingKeysWith: +)
+    return self.max { counts[$0, default: 0] < counts[$1, default: 0] }
+  }
+}

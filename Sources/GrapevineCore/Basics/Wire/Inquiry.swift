@@ -1,4 +1,4 @@
-/// The wire format of the requests and replies that nodes exchange about versions and locks.
+/// The wire format of the requests and replies about versions, locks and checkups.
 package enum Inquiry {
   /// Asks which version of the requester's state the receiver has.
   package static let versionTopic: UInt8 = 1
@@ -10,12 +10,18 @@ package enum Inquiry {
   package static let batchTopic: UInt8 = 4
   /// Asks for a vote for a lease.
   package static let leaseTopic: UInt8 = 5
+  /// Asks for the receiver's software version.
+  package static let echoTopic: UInt8 = 6
+  /// Asks for a page of the receiver's report.
+  package static let reportTopic: UInt8 = 7
 
   package enum Request: Hashable, Sendable {
     case version
     case lock(LockRequest)
     case locks(LockBatch<LockRequest>)
     case lease(LeaseRequest)
+    indirect case echo(Echo)
+    case report(checkup: SequenceNumber, page: UInt8)
     /// A request that the receiver forwards to the route's target.
     indirect case relayed(Request, Route)
   }
@@ -40,6 +46,8 @@ package enum Inquiry {
     case lock(LockReply)
     case locks(LockBatch<LockReply>)
     case lease(LeaseReply)
+    indirect case echo(Echo)
+    indirect case report(ReportPage)
   }
 
   package static func write(
@@ -64,6 +72,13 @@ package enum Inquiry {
     case .lease(let lease):
       bytes.append(leaseTopic)
       lease.write(to: &bytes)
+    case .echo(let echo):
+      bytes.append(echoTopic)
+      echo.write(to: &bytes)
+    case .report(let checkup, let page):
+      bytes.append(reportTopic)
+      bytes.appendFixed(UInt64(checkup), size: 4)
+      bytes.append(page)
     case .relayed(let inner, let route):
       bytes.append(relayTopic)
       bytes.appendFixed(route.target.rawValue, size: 8)
@@ -92,6 +107,12 @@ package enum Inquiry {
     case .lease(let lease):
       bytes.append(leaseTopic)
       lease.write(to: &bytes)
+    case .echo(let echo):
+      bytes.append(echoTopic)
+      echo.write(to: &bytes)
+    case .report(let page):
+      bytes.append(reportTopic)
+      page.write(to: &bytes)
     }
   }
 
@@ -116,6 +137,10 @@ package enum Inquiry {
     case batchTopic:
       request = .locks(try LockFormat.readBatch(bytes, &reader, item: LockFormat.readRequest))
     case leaseTopic: request = .lease(try LeaseRequest.read(bytes, &reader))
+    case echoTopic: request = .echo(try Echo.read(bytes, &reader))
+    case reportTopic:
+      let checkup = SequenceNumber(truncatingIfNeeded: try reader.fixed(bytes, size: 4))
+      request = .report(checkup: checkup, page: try reader.byte(bytes))
     default: throw .unknownKind
     }
     guard reader.isAtEnd else { throw .malformed }
@@ -138,6 +163,8 @@ package enum Inquiry {
     case batchTopic:
       reply = .locks(try LockFormat.readBatch(bytes, &reader, item: LockFormat.readReply))
     case leaseTopic: reply = .lease(try LeaseReply.read(bytes, &reader))
+    case echoTopic: reply = .echo(try Echo.read(bytes, &reader))
+    case reportTopic: reply = .report(try ReportPage.read(bytes, &reader))
     default: throw .unknownKind
     }
     guard reader.isAtEnd else { throw .malformed }

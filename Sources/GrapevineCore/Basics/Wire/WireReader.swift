@@ -74,6 +74,13 @@ package struct WireReader: Sendable {
     guard value <= UInt64(limit) else { throw .malformed }
     return Int(value)
   }
+
+  /// Reads a length of up to `limit`, and that many bytes of UTF-8.
+  mutating func text(_ bytes: Span<UInt8>, limit: Int = .max) throws(MalformedDatagram) -> String {
+    let range = try skip(try count(bytes, limit: limit))
+    guard isUTF8(bytes, range) else { throw .notUTF8 }
+    return String(decoding: copy(bytes, range), as: UTF8.self)
+  }
 }
 
 extension Span<UInt8> {

@@ -19,6 +19,12 @@ extension [UInt8] {
     append(UInt8(truncatingIfNeeded: rest))
   }
 
+  /// Appends the length of `text` as LEB128, and then its UTF-8.
+  mutating func appendText(_ text: String) {
+    appendVarint(UInt64(text.utf8.count))
+    self += text.utf8
+  }
+
   /// Overwrites `size` bytes at `offset` with `value` in little-endian order.
   package mutating func overwrite(at offset: Int, _ value: Int, size: Int) {
     precondition(value >> (8 * size) == 0, "\(value) does not fit in \(size) bytes")

@@ -13,7 +13,7 @@ extension FailureDetector {
     guard let index = observations.index(of: key) else { return }
     if isScheduled {
       observations[index].schedule.recordArrival(at: node.clock)
-      observations[index].hasReportedStreamOnly = false
+      observations[index].pings.recordHeartbeat()
     }
     markAlive(index, &node)
   }
@@ -100,6 +100,7 @@ extension FailureDetector {
       if node.clock < probeAt {
         // Any packet from the member counts as an answer.
         node.ping(slot, node.nextSequence())
+        observations[index].pings.recordPing(now: node.clock, interval: node.interval)
         observations[index].dueAt = min(node.clock.advanced(by: node.responseTimeout.half), probeAt)
       } else {
         beginProbing(index, slot, &node)
@@ -200,6 +201,7 @@ extension FailureDetector {
       return false
     }
     observations[index].probe = probe
+    observations[index].pings.recordPing(now: node.clock, interval: node.interval)
     for relay in relays(for: observations[index], &node) {
       node.requestPing(of: observations[index].key, via: relay, probe.sequence)
     }
@@ -207,6 +209,10 @@ extension FailureDetector {
   }
 
   // MARK: Answers
+
+  mutating func countAck(from peer: MemberKey) {
+    if let index = observations.index(of: peer) { observations[index].pings.recordAck() }
+  }
 
   /// Handles an ack to a probe, from the member itself or from a relay.
   mutating func handleAck(_ ack: Ping, from peer: MemberKey, _ node: inout LocalNode) {
@@ -257,10 +263,9 @@ extension FailureDetector {
     guard !observations[index].isSample, let slot = node.members.slot(of: peer) else {
       return false
     }
-    if !observations[index].hasReportedStreamOnly {
+    if observations[index].pings.recordStreamAnswer() {
       node.emit(.answersByStreamOnly(node.members.id(inSlot: slot)))
     }
-    observations[index].hasReportedStreamOnly = true
     return true
   }
 }

@@ -21,8 +21,7 @@ package struct Observation: Sendable {
   package var flapPenaltyEndsAt = Instant.zero
   /// The relay through which the member last answered.
   package var relay: MemberKey?
-  /// Whether an event has already reported that the member answers only over streams.
-  package var hasReportedStreamOnly = false
+  var pings: PingCounts = PingCounts()
   /// Whether the member was picked for a single random probe, and is dropped once it answers.
   package var isSample = false
   /// Whether the member may have lost another observer and has not been heard from since.

@@ -25,6 +25,8 @@ struct Liveness: Sendable {
     var backOffDelay = 1
     /// Whether the last established connection was closed cleanly.
     var showsExit: Bool = false
+    /// Whether the last attempt got no connection at all.
+    var hasFailedToConnect: Bool = false
   }
 
   private var watches: [Watch] = []
@@ -41,6 +43,11 @@ struct Liveness: Sendable {
   var inboundCount: Int { accepted.count }
 
   func showsExit(of key: MemberKey) -> Bool { watches.contains { $0.key == key && $0.showsExit } }
+
+  /// Returns whether several attempts to connect to a member have failed.
+  func failsToConnect(to key: MemberKey) -> Bool {
+    watches.contains { $0.key == key && $0.hasFailedToConnect && $0.backOffDelay > 4 }
+  }
 
   /// Connects to members that have been observed for a round, and resets connections that are no
   /// longer needed.
@@ -97,6 +104,7 @@ extension Liveness {
   /// Keeps a connection that `peer` accepted, if `peer` is the intended member.
   mutating func handleHello(from peer: MemberKey, on stream: StreamID, _ node: inout LocalNode) {
     guard let index = watches.firstIndex(where: { $0.state == .connecting(stream) }) else { return }
+    watches[index].hasFailedToConnect = false
     let isIntendedPeer = watches[index].key == peer
     node.streams.close(stream, isIntendedPeer ? .keepOpen : .abort)
     guard isIntendedPeer else { return backOff(index, node) }
@@ -112,6 +120,7 @@ extension Liveness {
     guard let index = watches.firstIndex(where: { $0.state == .connecting(session.id) }) else {
       return
     }
+    watches[index].hasFailedToConnect = session.phase == .connecting
     // Don't retry if the member declined. Older releases decline by resetting the connection,
     // because they treat this hello as malformed.
     let isDeclined = failure == .closed || (failure == .interrupted && session.phase == .handshake)

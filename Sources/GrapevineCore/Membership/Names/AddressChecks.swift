@@ -9,8 +9,9 @@ package struct AddressChecks: Sendable {
     var pingCount = 0
     var nextPingAt: Instant
     var sequences: [SequenceNumber] = []
-    /// Whether the check is over, because the member answered or was reported as unreachable.
+    /// Whether the check is over, because the member has answered.
     var isFinished = false
+    var isReported: Bool = false
   }
 
   package enum Action: Sendable {
@@ -29,6 +30,8 @@ package struct AddressChecks: Sendable {
   package static let pingLimit = 8
   /// The number of intervals between scans for members that advertise this node's address.
   package static let scanPeriod: UInt64 = 16
+  /// The number of intervals between the pings that show whether a reported address works again.
+  package static let recheckPeriod: Int = 16
 
   package init() {}
 
@@ -36,8 +39,7 @@ package struct AddressChecks: Sendable {
 
   /// Handles a packet from an unexpected source address, and returns the action to take.
   ///
-  /// The advertised address is pinged once per interval, until it answers or `pingLimit` is
-  /// reached.
+  /// The advertised address is pinged once per interval, and more rarely after its report.
   package mutating func handleMismatch(
     _ key: MemberKey,
     _ endpoint: Endpoint,
@@ -51,16 +53,25 @@ package struct AddressChecks: Sendable {
       return .ping
     }
     guard !checks[index].isFinished, now >= checks[index].nextPingAt else { return .wait }
-    checks[index].nextPingAt = now.advanced(by: interval)
-    guard checks[index].pingCount >= Self.pingLimit else { return .ping }
-    checks[index].isFinished = true
-    return .report
+    let hasFailed = checks[index].pingCount >= Self.pingLimit
+    let wasReported = isUnreachable(key, now: now, interval: interval)
+    checks[index].nextPingAt = now.advanced(by: (hasFailed ? Self.recheckPeriod : 1) * interval)
+    checks[index].isReported = hasFailed
+    return hasFailed && !wasReported ? .report : .ping
+  }
+
+  /// Returns whether a reported member is still heard, and still doesn't answer.
+  package func isUnreachable(_ key: MemberKey, now: Instant, interval: TimeAmount) -> Bool {
+    checks.contains {
+      $0.key == key && $0.isReported && !$0.isFinished
+        && now.since($0.nextPingAt) < 4 * Self.recheckPeriod * interval
+    }
   }
 
   package mutating func recordPing(_ key: MemberKey, _ sequence: SequenceNumber) {
     guard let index = checks.firstIndex(where: { $0.key == key }) else { return }
     checks[index].pingCount += 1
-    checks[index].sequences.append(sequence)
+    checks[index].sequences = checks[index].sequences.suffix(Self.pingLimit - 1) + [sequence]
   }
 
   /// Records an ack to a ping of the advertised address, which ends the check.

@@ -10,7 +10,7 @@ struct FailedPulls: Sendable {
 
   /// The number of such answers that random losses don't explain.
   private static var truncatedLimit: Int { 8 }
-  private static var reportPause: TimeAmount { .seconds(600) }
+  private static var reportPause: TimeAmount { .seconds(20) }
 
   func isSilent(_ peer: MemberKey) -> Bool { silent.contains(peer) }
 

@@ -37,8 +37,9 @@ struct Messaging: Sendable {
     return isDone
   }
 
-  func abandonedMembers(on topic: String, _ node: inout LocalNode) -> [MemberID] {
-    outgoing.broadcastChannel(on: topic)?.abandonedMembers(&node) ?? []
+  func laggards(on topic: String, _ node: inout LocalNode) -> [(id: MemberID, silence: TimeAmount)]
+  {
+    outgoing.broadcastChannel(on: topic)?.laggards(&node) ?? []
   }
 
   func verifyLimits(_ limits: GossipConfiguration.Messages) throws(BrokenInvariant) {

@@ -4,6 +4,11 @@ struct ReachabilityChecks: Sendable {
 
   var nextDue: Instant { checks.reduce(.never) { min($0, $1.deadline) } }
 
+  func hasRoom(_ node: borrowing LocalNode) -> Bool {
+    checks.count < node.configuration.reachabilityCheckLimit
+      && node.streams.outboundCount < node.configuration.outboundStreamLimit
+  }
+
   /// Starts probing a member by packet, by stream and through relays.
   ///
   /// The check ends when all probes are answered, or at `deadline`.
@@ -16,8 +21,7 @@ struct ReachabilityChecks: Sendable {
     _ node: inout LocalNode
   ) -> ReachabilityTicket? {
     let configuration = node.configuration
-    guard !node.isSuperseded, checks.count < configuration.reachabilityCheckLimit,
-      node.streams.outboundCount < configuration.outboundStreamLimit,
+    guard !node.isSuperseded, hasRoom(node),
       let key = node.members.key(named: name), key != node.key,
       let slot = node.members.slot(of: key)
     else { return nil }

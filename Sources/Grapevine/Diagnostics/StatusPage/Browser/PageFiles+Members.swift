@@ -142,6 +142,7 @@ extension PageFiles {
         ["Sharding", member.role + (member.weight == null ? "" : `, weight ${member.weight}`)],
         ["Locks", holdings(member)], ["Address", member.address], ["Age", age(member.ageSeconds)],
         member.zone && ["Zone", member.zone],
+        ["Release", member.release ?? "unknown"], ["Encryption", encryptionOf(member)],
         ["Generation", member.generation], ["Version", number(member.version)],
         ...member.self ? [] : [
           ["Round trip", trip(member.roundTripMilliseconds)],

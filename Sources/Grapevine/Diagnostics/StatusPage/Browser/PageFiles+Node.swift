@@ -31,7 +31,10 @@ extension PageFiles {
         ? ["This node is in a minority: most members don't answer, so it waits to take locks."]
         : [];
       if (connectivity === "searching") lines.push("This node still looks for its cluster.");
-      lines.push(...problems.map(({ kind, name, problem }) => `${kind} ${name}: ${problem}`));
+      // The problems of locks have lines with the current votes.
+      const ofLocks = ["minority", "majority", "voters", "spread"];
+      lines.push(...problems.filter(({ kind }) => !ofLocks.includes(kind))
+        .map(problem => `${describe(problem)}; ${problem.fix}.`));
       for (const majority of majorities) {
         const { ring, election, state, majorityOf, votes, needed, mistakes, warnings } = majority;
         const name = election == null ? `Ring ${ring}` : `Election ${election}`;

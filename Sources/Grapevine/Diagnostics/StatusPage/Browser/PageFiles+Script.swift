@@ -1,7 +1,9 @@
 extension PageFiles {
   /// The script at `/page.js`.
-  static let script = [basicsScript, nodeScript, membersScript, locksScript, pollingScript]
-    .joined(separator: "\n\n")
+  static let script = [
+    basicsScript, nodeScript, membersScript, locksScript, doctorScript, pollingScript,
+  ]
+  .joined(separator: "\n\n")
 
   /// The part of the script that polls the node and initializes the page.
   private static let pollingScript = #"""
@@ -38,6 +40,7 @@ extension PageFiles {
       }
       showStatus(status);
       showWarnings(status);
+      showSetups(status.setups);
       showTraffic(status, now / 1000);
       showChanges(log.changes);
       if (cursor && !hasRestarted && log.missed) {

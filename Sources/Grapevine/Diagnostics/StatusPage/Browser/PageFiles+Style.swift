@@ -51,7 +51,10 @@ extension PageFiles {
     .notice { position: sticky; top: 8px; z-index: 1; margin-bottom: 12px; padding: 10px 16px;
       border-radius: 8px; background: var(--red); color: var(--card); font-weight: 600; }
     #warnings { border: 1px solid var(--red); color: var(--red); overflow-wrap: anywhere; }
-    #warnings p + p { margin-top: 8px; }
+    #warnings p + p, #findings p, #setups { margin-top: 8px; }
+    #doctor { overflow-wrap: anywhere; }
+    #findings b { color: var(--red); }
+    #findings .quiet { display: block; }
     .stale { filter: grayscale(1); opacity: .7; }
     #ready { padding: 1px 10px; border: 1px solid; border-radius: 1em; }
 

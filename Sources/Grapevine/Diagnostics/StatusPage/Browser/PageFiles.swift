@@ -22,6 +22,13 @@ enum PageFiles {
     </header>
     <main id="main" hidden>
       <section id="warnings" class="whole" role="status" hidden></section>
+      <section id="doctor" class="whole">
+        <div class="bar spread"><h2>Problems of the cluster</h2>
+          <p id="verdict" class="quiet" role="status"></p>
+          <button id="examine">Ask all members</button></div>
+        <div id="findings"></div>
+        <div id="setups" class="quiet"></div>
+      </section>
       <section id="alone" class="whole" hidden>
         <h2>This node is alone</h2>
         <p>Start a second one in another terminal, and watch it appear here:</p>

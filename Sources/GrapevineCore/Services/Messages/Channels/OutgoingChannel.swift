@@ -218,10 +218,12 @@ extension OutgoingChannel {
       && !transmitter.recipients.contains { $0.lacks(end) && isAwaited($0, &node) }
   }
 
-  /// Returns the live members that lack messages, but have stalled too long to be awaited.
-  func abandonedMembers(_ node: inout LocalNode) -> [MemberID] {
-    transmitter.recipients.filter { $0.lacks(channel.log.end.offset) && !isAwaited($0, &node) }
-      .compactMap { node.members.slot(of: $0.key) }.map { node.members.id(inSlot: $0) }
+  /// Returns the live members that lack messages, and for how long each has never replied.
+  func laggards(_ node: inout LocalNode) -> [(id: MemberID, silence: TimeAmount)] {
+    transmitter.recipients.filter { $0.lacks(channel.log.end.offset) }.compactMap { recipient in
+      let silence = recipient.offset == nil ? recipient.stallDuration(at: node.clock) : .zero
+      return node.members.slot(of: recipient.key).map { (node.members.id(inSlot: $0), silence) }
+    }
   }
 
   /// Drops the oldest messages for as long as `isNeeded` returns true.

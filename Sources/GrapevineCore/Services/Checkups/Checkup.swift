@@ -1,0 +1,91 @@
+/// Collects the reports of all live members.
+struct Checkup: Sendable {
+  /// What one member has sent so far.
+  struct Answer: Sendable {
+    fileprivate var pages: [ReportPage] = []
+    fileprivate var hasReplied: Bool = false
+    fileprivate var ackCount: Int = 0
+    fileprivate(set) var report: MemberReport?
+
+    /// Whether the member answers pings, but not the requests that go with them.
+    var isOld: Bool { !hasReplied && ackCount >= Checkup.oldAckCount }
+
+    fileprivate var missingPages: [UInt8] {
+      (0..<(pages.first?.count ?? 1)).filter { index in !pages.contains { $0.index == index } }
+    }
+  }
+
+  let number: SequenceNumber
+  private(set) var answers: [MemberKey: Answer] = [:]
+  /// When to ask again; `never` once the checkup is complete.
+  private(set) var nextDue: Instant
+  private let deadline: Instant
+  private var awaited: [MemberKey]
+  private var cursor: Int = 0
+  private var isFirstPass: Bool = true
+
+  static var timeLimit: TimeAmount { .seconds(4) }
+  /// The pause between two passes over the awaited members.
+  private static var pause: TimeAmount { .milliseconds(150) }
+  private static var oldAckCount: Int { 12 }
+
+  init(_ node: inout LocalNode) {
+    (number, nextDue) = (node.expectAck(for: .checkup), node.clock)
+    awaited = [node.key] + node.livePeers
+    let passTime = awaited.count / InquiryBatch.memberLimit * InquiryBatch.pause
+    deadline = node.clock.advanced(by: Self.timeLimit + 2 * passTime)
+    for key in awaited { answers[key] = Answer() }
+  }
+
+  var isComplete: Bool { nextDue == .never }
+
+  /// Returns the requests for the next members.
+  mutating func advance(_ reporter: inout Reporter, _ node: inout LocalNode) -> [InquiryBatch] {
+    if cursor == 0 {
+      awaited.removeAll { [answers] key in
+        answers[key].map { $0.report != nil || $0.isOld } == true || !node.members.isLive(key)
+      }
+    }
+    guard !awaited.isEmpty, node.clock < deadline else {
+      end(&node)
+      return []
+    }
+    var requests: [InquiryBatch] = []
+    for key in awaited[cursor...].prefix(InquiryBatch.memberLimit) {
+      cursor += 1
+      guard let slot = node.members.slot(of: key), let answer = answers[key] else { continue }
+      if !isFirstPass, !answer.hasReplied { node.ping(slot, number) }
+      for page in answer.missingPages {
+        if key == node.key {
+          record(reporter.page(page, for: number, &node), from: key)
+        } else {
+          requests.append(InquiryBatch(.report(checkup: number, page: page), number, [key]))
+        }
+      }
+    }
+    if cursor == awaited.count { (cursor, isFirstPass) = (0, false) }
+    nextDue = node.clock.advanced(by: cursor == 0 ? Self.pause : InquiryBatch.pause)
+    return requests
+  }
+
+  mutating func end(_ node: inout LocalNode) {
+    node.acks.remove(number)
+    nextDue = .never
+  }
+
+  mutating func recordAck(from peer: MemberKey) { answers[peer]?.ackCount += 1 }
+
+  mutating func record(_ page: ReportPage, from peer: MemberKey) {
+    guard !isComplete, var answer = answers[peer], answer.report == nil else { return }
+    defer { answers[peer] = answer }
+    answer.hasReplied = true
+    guard page.index < page.count else { return }
+    answer.pages.removeAll {
+      $0.edition != page.edition || $0.count != page.count || $0.index == page.index
+    }
+    answer.pages.append(page)
+    guard answer.missingPages.isEmpty else { return }
+    let bytes = exchange(&answer.pages, with: []).sorted { $0.index < $1.index }.flatMap(\.content)
+    answer.report = try? MemberReport(bytes.span)
+  }
+}

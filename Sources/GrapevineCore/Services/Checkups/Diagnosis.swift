@@ -1,0 +1,124 @@
+/// Turns the members' reports into one finding for each cause.
+package struct Diagnosis: Sendable {
+  /// A member, and its answer to the checkup.
+  package struct Entry: Sendable {
+    package let member: Member
+    package let report: MemberReport?
+    /// Whether the member's release has no checkups.
+    package let isOld: Bool
+  }
+
+  package struct Finding: Sendable {
+    /// The members to mend; a host that has no member is named by its address.
+    package var members: [String]
+    package var problem: Problem
+    /// The members that have reported a problem of others.
+    package var witnesses: [String] = []
+  }
+
+  /// The members that were asked, and those that are down; this node comes first.
+  package let entries: [Entry]
+  package private(set) var findings: [Finding] = []
+
+  /// The problems that a checkup tests itself, so that the members' suspicions aren't needed.
+  static var tested: [Problem.Kind] { [.tcp, .udp, .mtu, .loss, .zone] }
+  /// The problems whose subject is the member or host at fault.
+  private static var ofOthers: [Problem.Kind] {
+    [.address, .dial, .behind, .limit, .name, .refused, .label, .decoding]
+  }
+
+  /// Problems that cause each other; a member's earliest stage explains its later ones.
+  private static var stages: [[Problem.Kind]] {
+    [
+      [.refused, .label, .address, .transport, .socket, .name, .stalls, .tasks],
+      [.dial], [.tcp, .udp, .mtu, .loss], [.unreachable], [.down, .silent], [.behind],
+    ]
+  }
+
+  init(_ entries: [Entry]) {
+    self.entries = entries
+    findings = settingFindings + pathFindings + absences
+    let hasOddKeys = findings.contains { $0.problem.kind == .keys }
+    findings += reportedFindings(hasOddKeys: hasOddKeys)
+    removeSymptoms()
+    mergeEqualFindings()
+  }
+
+  private var absences: [Finding] {
+    entries.filter { $0.report == nil }.map { entry in
+      let problem =
+        if entry.member.isDown {
+          Problem(.down, cause: "the member is down")
+        } else if entry.isOld {
+          Problem(.old, cause: "the member runs a release before 0.6.0, which can't answer")
+        } else {
+          Problem(.silent, cause: "the member counts as live, but didn't answer")
+        }
+      return Finding(members: [entry.member.name], problem: problem)
+    }
+  }
+
+  private func reportedFindings(hasOddKeys: Bool) -> [Finding] {
+    let hosts = Dictionary(grouping: entries, by: \.member.address.address)
+    let addresses = Dictionary(grouping: entries, by: \.member.address.description)
+    return entries.flatMap { entry in
+      (entry.report?.problems ?? []).compactMap { problem in
+        guard Self.ofOthers.contains(problem.kind) else {
+          return Finding(members: [entry.member.name], problem: problem)
+        }
+        let suspects = addresses[problem.subject] ?? hosts[problem.subject] ?? []
+        // Members with different keys refuse each other, and the comparison has named the odd one.
+        if problem.kind == .refused, hasOddKeys, suspects.contains(where: \.member.isLive) {
+          return nil
+        }
+        // A member that has answered isn't the process that is refused.
+        let names = suspects.filter { $0.report == nil && !$0.isOld || problem.kind == .dial }
+        let name = names.count == 1 ? names[0].member.name : problem.subject
+        var general = Problem(problem.kind, cause: problem.cause, cure: problem.cure)
+        general.duration = problem.duration
+        return Finding(members: [name], problem: general, witnesses: [entry.member.name])
+      }
+    }
+  }
+
+  private mutating func removeSymptoms() {
+    let stages = Self.stages
+    func stage(_ finding: Finding) -> Int? {
+      stages.firstIndex { $0.contains(finding.problem.kind) }
+    }
+    var earliest: [String: Int] = [:]
+    for finding in findings {
+      // Different keys explain only a member that can't be reached at all.
+      guard let stage = finding.problem.kind == .keys ? 2 : stage(finding) else { continue }
+      for name in finding.members { earliest[name] = min(stage, earliest[name] ?? .max) }
+    }
+    findings.removeAll { finding in
+      guard let stage = stage(finding) else { return false }
+      let parties = finding.members + finding.witnesses
+      return parties.count <= 2 && parties.contains { earliest[$0] ?? .max < stage }
+    }
+  }
+
+  private mutating func mergeEqualFindings() {
+    var (merged, indices): ([Finding], [[String]: Int]) = ([], [:])
+    for finding in findings {
+      let problem = finding.problem
+      let key = [problem.kind.rawValue, problem.subject, problem.cause]
+      guard let index = indices[key] else {
+        indices[key] = merged.count
+        merged.append(finding)
+        continue
+      }
+      merged[index].members += finding.members
+      merged[index].witnesses += finding.witnesses
+      merged[index].problem.duration = max(merged[index].problem.duration, problem.duration)
+    }
+    findings = merged.map {
+      Finding(
+        members: Set($0.members).sorted(),
+        problem: $0.problem,
+        witnesses: Set($0.witnesses).sorted()
+      )
+    }
+  }
+}
