@@ -27,7 +27,7 @@ jobs:
           - name: mutations and sanitizers
             stages: engine mutations fuzz asan tsan
           - name: traits
-            stages: encryption traits bridges etcd grpc versions dependents services rollouts sql debian
+            stages: encryption traits bridges etcd grpc versions dependents services rollouts sql debian doctor
     runs-on: ubuntu-latest
     timeout-minutes: 180
     container:

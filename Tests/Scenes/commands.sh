@@ -21,6 +21,7 @@ node() {
 }
 
 if [[ ${KEYED:-} ]]; then
+  umask 077
   printf '\xef\xbb\xbf# keys\r\n%s\r\n\r\n%s # old\r\n' "$(openssl rand -hex 32)" \
     "$(openssl rand -hex 32)" >"$folder/key"
   key=(--key-file "$folder/key")

@@ -82,7 +82,8 @@ def wait_for_cluster(size=3):
     wait_for("a write", lambda: run(3, "grapevine get host-2-7000 time || true") == str(now))
 
 
-def reload(host, *keys, answer="reloaded the key file"):
+def reload(host, *keys):
+    answer = "reloaded the key file"
     count = journal(host).count(answer)
     run(host, f"printf '%s\\n' {' '.join(keys)} >{KEY}; systemctl reload grapevine")
     wait_for("the reload", lambda: journal(host).count(answer) > count)
@@ -99,6 +100,8 @@ for host in lab.hosts:
         /etc/default/grapevine; {enable}""")
 wait_for_cluster()
 assert not journal(3, "warning"), journal(3, "warning")
+assert "all is well" in run(3, "unset GRAPEVINE_CONTROL; grapevine doctor")
+assert "time (" in journal(3) and "time =" not in journal(3), journal(3)
 print("two hosts with the .deb and one with the tarball form an encrypted cluster")
 
 leader = re.findall(r"```ini\n(.*?)```", manual, re.DOTALL)[1]
@@ -112,19 +115,23 @@ for keys in [(old, new), (new, old), (new,)]:
 wait_for("the leader's reloads", lambda: journal(2).count("reloaded the key file") == 6)
 assert "stopping" not in journal(2) and "ended" not in journal(2)
 run(2, "systemctl stop job")
-reload(2, "nonsense", answer="the node continues")
-assert "the node continues" in journal(2, "err") and "WARNING" in run(2, "grapevine status")
+run(2, f"echo nonsense >{KEY}; ! systemctl reload grapevine")
+wait_for("the reason", lambda: "the node continues" in journal(2, "err"))
+assert "WARNING" in run(2, "grapevine status")
 wait_for_cluster()
 reload(2, new)
+run(2, f"echo GRAPEVINE_KEY_FILE={KEY}2 >>/etc/default/grapevine; ! systemctl reload grapevine")
+wait_for("the advice", lambda: "restart it" in journal(2, "err"))
 assert processes == [unit(host, "MainPID") for host in lab.hosts]
 print("reloads replace the key without a restart, and a bad key file changes nothing")
 
-run(1, """echo 'GRAPEVINE_CHECK=k=v false' >>/etc/default/grapevine
+checks = re.search(r"GRAPEVINE_CHECK='.*?'", manual, re.DOTALL)[0]
+run(1, f"""echo {shlex.quote(checks)} >>/etc/default/grapevine
     echo GRAPEVINE_KEYFILE=x >>/etc/default/grapevine; apt-get install ../2/*.deb""")
 assert unit(1, "MainPID") != processes[0] and run(1, "dpkg-query -W grapevine").endswith("-2")
 wait_for_cluster()
 warnings = journal(1, "warning")
-assert "UNHEALTHY" in warnings and "GRAPEVINE_KEYFILE" in warnings, warnings
+assert warnings.count("UNHEALTHY") == 2 and "GRAPEVINE_KEYFILE" in warnings, warnings
 assert "started" not in warnings and "<4>" not in warnings, warnings
 print("an upgrade restarts the node with its options, and the journal knows its warnings")
 

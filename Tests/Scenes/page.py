@@ -130,11 +130,29 @@ def crowd(browser):
     browser.save(pictures / "crowd.png")
 
 
+def doctor(browser):
+    options = [["--zone=eu-1"], ["--zone=eu-1", "--interval=2s"], ["--zone=EU-1"],
+               ["--zone=eu-2", "--check", "service/db=db-1", "echo disk full; false"]]
+    for number, words in enumerate(options):
+        grapevine("node", f"web-{number + 1}", 7400 + number, 7400, *words)
+    browser.open("http://127.0.0.1:7400/")
+    browser.wait("#setups", "web-1, web-2, web-3, web-4: release")
+    browser.wait("#warnings", "zone web-3")
+    browser.evaluate("$('examine').click()")
+    browser.wait("#verdict", "3 problems")
+    save_all_looks(browser, "doctor")
+    grapevine("node", HTML, 7404, 7400, "--check", "k=v", f"echo '{HTML}'; false")
+    browser.wait("#setups", HTML)
+    time.sleep(1)
+    browser.evaluate("$('examine').click()")
+    browser.wait("#findings", "check k")
+
+
 pictures.mkdir(parents=True, exist_ok=True)
 with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as profile:
     chromium = Chromium(profile)
     try:
-        for scene in (leader_and_topics, majority, hand_over, crowd):
+        for scene in (leader_and_topics, majority, hand_over, crowd, doctor):
             chromium.look()
             scene(chromium)
             finish(chromium)

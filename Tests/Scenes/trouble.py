@@ -102,4 +102,25 @@ def priorities():
     assert run("get", "nobody", before=journal, status=1).stderr.startswith(b"grapevine:")
 
 
+@scene
+def few_descriptors():
+    for limit in range(8, 34, 2):
+        process = start("node", "--join=:7000", "--check", "k=v", "true",
+                        before=["prlimit", f"--nofile={limit}"])
+        time.sleep(0.3)
+        process.terminate()
+        assert process.wait(30) in [0, 1, -15], text("log")
+    assert "raise ulimit -n" in text("log")
+
+
+@scene
+def lead_with_variables_of_node():
+    shared = ["env", "GRAPEVINE_BIND=:7946", f"GRAPEVINE_JOIN={lab.BRIDGE}",
+              f"GRAPEVINE_ADVERTISE={lab.BRIDGE}:7946"]
+    node(before=shared)
+    for port in [7001, 7002]:
+        start("lead", f"--bind=:{port}", "--majority-of=2", "job", "--", "touch", "ran", before=shared)
+    wait_for("the job", lambda: os.path.exists("ran"))
+
+
 run_scenes()

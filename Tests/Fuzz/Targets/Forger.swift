@@ -121,6 +121,8 @@ struct Forger {
     var request = Inquiry.Request.version
     if sequence & 1 != 0 { request = .lock(lockRequest()) }
     if sequence & 9 == 9 { request = .locks(batch { $0.lockRequest() }) }
+    if sequence & 25 == 8 { request = .echo(Echo(packetSize: choices.below(2_000))) }
+    if sequence & 25 == 24 { request = .report(checkup: sequence, page: UInt8(choices.below(3))) }
     if sequence & 6 == 6 {
       let hops = 1 + UInt8(choices.below(Int(Inquiry.Route.hopLimit)))
       request = .relayed(request, Inquiry.Route(target: key(), hops: hops))

@@ -1,5 +1,6 @@
 import GrapevineCore
 import GrapevineSimulation
+import TestSupport
 import Testing
 
 struct CachedListTests {
@@ -46,6 +47,17 @@ struct CachedListTests {
       let fresh = simulation.read(0) { $0.members(withEntries: withEntries, now: $1) }
       #expect(cached(withEntries: withEntries) == fresh)
     }
+  }
+
+  @Test(.slow) func `a list is dropped if too many members have changed`() throws {
+    start(withEntries: true)
+    for number in 0...CachedMemberList.changeLimit {
+      let node = add("\(number)", generation: 1)
+      simulation.join(node, to: 0)
+      try simulation.run(for: .milliseconds(10))
+      simulation.crash(node)
+    }
+    #expect(simulation.engine(at: 0).memberCount > CachedMemberList.changeLimit && cached() == nil)
   }
 
   @Test func `only an outdated list is dropped if nobody reads it`() throws {

@@ -69,6 +69,10 @@ import Testing
       for text in ["quick", "hang"] { try node.broadcast("jobs", text) }
       try await cluster.until(timeout: testTimeout) { warnings.count(of: "a receiver is") == 1 }
       #expect(node.metrics.failures?.stuckHandlers == 1)
+      let sample = #"grapevine_problems{exported_name="a",kind="stuck",name="jobs"} 1"#
+      #expect(node.metrics.prometheusText(labels: ["name": "a"]).contains(sample))
+      latch.open()
+      try await eventually("the problem ends") { !node.problems.contains { $0.kind == .stuck } }
     }
   }
 

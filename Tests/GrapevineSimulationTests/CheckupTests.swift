@@ -1,0 +1,123 @@
+import GrapevineCore
+import GrapevineSimulation
+import TestSupport
+import Testing
+
+@Suite(.computing) struct CheckupTests {
+  private func formed(
+    _ count: Int = 5,
+    seed: UInt64 = 1,
+    _ change: (Int, inout GossipConfiguration) -> Void = { _, _ in }
+  ) throws -> Simulation {
+    let simulation = Simulation(seed: seed, checking: .limits)
+    for node in 0..<count {
+      var configuration = GossipConfiguration()
+      change(node, &configuration)
+      _ = simulation.add(name: "n\(node)", configuration: configuration)
+      if node > 0 { simulation.join(node, to: 0) }
+    }
+    try simulation.run(for: .seconds(4))
+    return simulation
+  }
+
+  /// Runs a checkup, and returns the kind and the members of each finding.
+  private func findings(_ simulation: Simulation, at node: Int = 0) throws -> [String] {
+    let number = simulation.mutate(node) { $0.beginCheckup(now: $1) }
+    try simulation.run(for: .milliseconds(4_500))
+    #expect(!simulation.engine(at: node).isRunning(checkup: number))
+    let diagnosis = simulation.read(node) { $0.diagnosis(now: $1) }
+    return try #require(diagnosis).findings.map {
+      (["\($0.problem.kind)"] + $0.members).joined(separator: " ")
+    }
+  }
+
+  @Test(arguments: [
+    (BlockedPath.inboundTCP, "tcp"), (.outboundTCP, "tcp"), (.allTCP, "tcp"), (.inboundUDP, "udp"),
+    (.outboundUDP, "udp"), (.largePackets, "mtu"),
+  ])
+  func `a blocked path is blamed on its host, whoever asks`(path: BlockedPath, kind: String) throws
+  {
+    for seed in 1...Scale.pick(1, full: 20) {
+      let simulation = try formed(3 + seed % 9, seed: UInt64(seed))
+      path.apply(to: 2, in: simulation)
+      for node in [0, 2] {
+        #expect(try findings(simulation, at: node) == ["\(kind) n2"], "\(seed)")
+      }
+      simulation.setLinks(of: 2, nil)
+      #expect(try findings(simulation) == [])
+    }
+  }
+
+  @Test func `distance and a little loss are no problem`() throws {
+    for seed in 1...Scale.pick(3, full: 200) {
+      let simulation = try formed(1 + 3 * seed % 20, seed: UInt64(seed))
+      simulation.conditions.loss = .percent(1)
+      simulation.conditions.latency = .fixed(.milliseconds(37 * seed % 120))
+      #expect(try findings(simulation) == [], "\(seed)")
+    }
+  }
+
+  @Test func `a lossy host is found, and suspected without a checkup until it is mended`() throws {
+    let simulation = try formed()
+    func suspects() -> Set<String> {
+      Set((0..<4).flatMap { simulation.engine(at: $0).suspectedProblems.map(\.subject) })
+    }
+    for node in 0..<4 { simulation.setLink(from: 4, to: node, LinkRule(loss: .percent(60))) }
+    #expect(try findings(simulation) == ["loss n4"])
+    try simulation.run(for: .seconds(40))
+    #expect(suspects() == ["n4"])
+    simulation.setLinks(of: 4, nil)
+    try simulation.run(for: .seconds(40))
+    #expect(suspects() == [])
+  }
+
+  @Test func `a fault of all paths, of a link between zones, or of one pair is one finding`() throws
+  {
+    let simulation = try formed(6) { $1.zone = "zone-\($0 / 2)" }
+    let rule = LinkRule(dropsStreams: true)
+    simulation.setLink(between: 0, and: 2, rule)
+    #expect(try findings(simulation) == ["tcp n0 n2"])
+    for (first, second) in [(0, 3), (1, 2), (1, 3)] {
+      simulation.setLink(between: first, and: second, rule)
+    }
+    #expect(try findings(simulation) == ["tcp n0 n1 n2 n3"])
+    simulation.setLinks(among: Array(0..<6), rule)
+    #expect(try findings(simulation) == ["tcp n0 n1 n2 n3 n4 n5"])
+  }
+
+  @Test func `unusual settings and a crash are found together`() throws {
+    let simulation = try formed(6) {
+      $1.zone = [1: nil, 2: "EU_1"][$0] ?? "eu-1"
+      if $0 == 3 { $1.interval = .seconds(1) }
+    }
+    simulation.crash(5, .process)
+    #expect(try findings(simulation) == ["interval n3", "zone n1", "zone n2", "down n5"])
+    #expect(Set(simulation.engine(at: 0).suspectedProblems.map(\.subject)) == ["n1", "n2"])
+  }
+
+  @Test func `equal problems are merged, and a long report is cut and counted`() throws {
+    let simulation = try formed(3)
+    let text = String(repeating: "\u{E9}", count: 1_000)
+    let problems = (0..<100).map { Problem(.init(rawValue: "k\($0 / 10)"), "\($0)", cause: text) }
+    for node in [1, 2] { simulation.mutate(node) { engine, _ in engine.supply(problems) } }
+    #expect(try findings(simulation) == Array(repeating: "k0 n1 n2", count: 8) + ["k1 n1 n2"])
+    #expect(simulation.read(0) { $0.diagnosis(now: $1) }?.entries[1].report?.omittedCount == 91)
+  }
+
+  @Test func `a member is asked for its release only until it has answered, or three times`() throws
+  {
+    let simulation = try formed(3)
+    BlockedPath.inboundUDP.apply(to: 2, in: simulation)
+    for _ in 0..<6 {
+      _ = simulation.mutate(0) { $0.askForReleases(now: $1) }
+      try simulation.run(for: .seconds(1))
+    }
+    let engine = simulation.engine(at: 0)
+    #expect(
+      simulation.members(of: 0).map { engine.release(of: $0.id) } == [
+        Release.version, Release.version, nil,
+      ]
+    )
+    #expect(engine.metrics.requestsOut == 4)
+  }
+}

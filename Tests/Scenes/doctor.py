@@ -1,0 +1,221 @@
+"""Plants a fault on one of five hosts, and checks what `grapevine doctor` says on another.
+
+    doctor.py GRAPEVINE SCENE
+
+GRAPEVINE needs encryption. Without a SCENE, it lists them. CALM sets the seconds of `calm`.
+"""
+
+import itertools
+import json
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+import threading
+import time
+
+from support.lab import Lab, address, wait_for
+
+program = os.path.abspath(sys.argv[1])
+OLD, NEW, VICTIM = "01" * 32, "02" * 32, 4
+nodes = {}
+
+
+def start(host, *words):
+    """Starts or restarts the node of a host."""
+    if host in nodes:
+        nodes[host].terminate()
+        nodes[host].wait(30)
+    with open(f"{host}.log", "a") as log:
+        nodes[host] = lab.start(host, [
+            program, "node", f"--name=n{host}", f"--control=control{host}", f"--join={address(1)}",
+            f"--join={address(2)}", "--join-timeout=10min", *words], stdout=log, stderr=log)
+
+
+def ask(host, command):
+    result = subprocess.run([program, command, "--json", f"--control=control{host}"],
+                            capture_output=True, timeout=30)
+    answer = json.loads(result.stdout or "{}")
+    assert command != "doctor" or result.returncode == bool(answer["problems"]), result
+    return answer
+
+
+def wait_for_cluster(size=5):
+    wait_for("the cluster", lambda: all(
+        ask(host, "status").get("members", {}).get("live") == size for host in lab.hosts), 120)
+
+
+def cluster(options=lambda host: []):
+    for host in lab.hosts:
+        start(host, *options(host))
+    wait_for_cluster()
+    assert not (problems := ask(1, "doctor")["problems"]), problems
+
+
+def expect(kind, cure):
+    """Waits until the fault is the only problem, for a while; then cures it."""
+    def is_named():
+        problems = ask(1, "doctor")["problems"]
+        with open("doctor.log", "a") as log:
+            print(problems, file=log)
+        return [(problem["kind"], *problem["members"]) for problem in problems] in (
+            [(kind, f"n{VICTIM}")], [(kind, address(VICTIM))]) and problems[0]["problem"]
+    began = time.time()
+    cause = wait_for(kind, is_named, 60)
+    named = time.time() - began
+    time.sleep(25)
+    wait_for(f"{kind} to stay", is_named, 10)
+    cure()
+    began = time.time()
+    wait_for("the cure", lambda: not any(ask(host, "status").get("problems", 1) for host in nodes)
+             and not ask(1, "doctor")["problems"] or time.sleep(1), 60)
+    print(f"{sys.argv[2]}: named after {named:.0f} s, gone after {time.time() - began:.0f} s: {cause}")
+
+
+def drop(host, rule):
+    lab.run(host, "nft -f -", f"add rule ip lab cuts iifname eth0 {rule} drop")
+
+
+def firewall(kind, rule):
+    cluster()
+    drop(VICTIM, rule)
+    expect(kind, lambda: lab.cut([]))
+
+
+def option(kind, *wrong, usual=()):
+    cluster(lambda _: usual)
+    start(VICTIM, *wrong)
+    expect(kind, lambda: start(VICTIM, *usual))
+
+
+def small_mtu():
+    cluster()
+    lab.run(VICTIM, "ip link set eth0 mtu 1000")
+    expect("mtu", lambda: lab.run(VICTIM, "ip link set eth0 mtu 1500"))
+
+
+def keys(host, *lines):
+    pathlib.Path(f"key{host}").write_text("\n".join(lines))
+    if host in nodes:
+        subprocess.run([program, "reload", f"--control=control{host}"], check=True)
+    return [f"--key-file=key{host}"]
+
+
+def missed_rotation(kind, *steps):
+    cluster(lambda host: keys(host, OLD, OLD))
+    for lines, host in itertools.product(steps, lab.hosts):
+        if host != VICTIM:
+            keys(host, *lines)
+    expect(kind, lambda: keys(VICTIM, *steps[-1]))
+
+
+def open_key_file():
+    cluster(lambda host: keys(host, OLD))
+    os.chmod(f"key{VICTIM}", 0o644)
+    keys(VICTIM, OLD)
+    expect("access", lambda: os.chmod(f"key{VICTIM}", 0o640))
+
+
+def stalls():
+    def stall():
+        while not cured.wait(4):
+            nodes[VICTIM].send_signal(signal.SIGSTOP)
+            time.sleep(2)
+            nodes[VICTIM].send_signal(signal.SIGCONT)
+    cluster()
+    cured = threading.Event()
+    threading.Thread(target=stall, daemon=True).start()
+    expect("stalls", cured.set)
+
+
+def failing_check():
+    pathlib.Path("healthy").touch()
+    cluster(lambda host: ["--check", "web=1", "cat healthy" if host == VICTIM else "true"])
+    os.remove("healthy")
+    expect("check", pathlib.Path("healthy").touch)
+
+
+def encryption_on_and_off():
+    key = keys(0, OLD)
+    cluster()
+    for mode, host in itertools.product(["accept", "seal", "require", "seal", "accept", None], nodes):
+        start(host, *([*key, f"--encryption={mode}"] if mode else []))
+        wait_for_cluster()
+    assert not any("refused" in pathlib.Path(f"{host}.log").read_text() for host in nodes)
+    print("encryption: on and off, with a whole cluster after each of 30 restarts")
+
+
+def calm():
+    """Restarts one host after the other under 1 % loss, while the doctor runs all the time."""
+    def options(host):
+        return [*key, f"--zone=zone-{host % 3}"]
+
+    def roll():
+        for host in itertools.cycle(lab.hosts[1:]):
+            if is_over.wait(5):
+                return
+            start(host, *options(host))
+    key, is_over, count = keys(0, OLD), threading.Event(), 0
+    cluster(options)
+    for host in lab.hosts:
+        drop(host, "numgen random mod 100 < 1")
+    (roller := threading.Thread(target=roll)).start()
+    end = time.time() + int(os.environ.get("CALM", 600))
+    try:
+        while time.time() < end:
+            lists = [ask(1, "doctor"), *(ask(host, "status") for host in lab.hosts)]
+            assert not any(problems := [answer.get("problems") for answer in lists]), problems
+            count += 1
+            time.sleep(1)
+    finally:
+        is_over.set()
+        roller.join()
+    print(f"calm: no problem in {count} checkups")
+
+
+def crowd():
+    cluster()
+    for number in range(195):
+        lab.start(1 + number % 5, [program, "node", f"--name=m{number}", "--bind=:0",
+                                   f"--join={address(1)}:7000"], stdout=subprocess.DEVNULL)
+        time.sleep(0.1)
+    wait_for_cluster(200)
+    for expected in [[], [("tcp", "n4")]]:
+        time.sleep(5)
+        began, answer = time.time(), ask(1, "doctor")
+        print(f"crowd: {answer['answerCount']} answers in {time.time() - began:.1f} s")
+        assert time.time() - began < 5 and answer["answerCount"] == 200, answer
+        assert [(problem["kind"], *problem["members"]) for problem in answer["problems"]] == expected
+        drop(VICTIM, "tcp dport 7000")
+
+
+scenes = {
+    "blocked-tcp": lambda: firewall("tcp", "tcp dport 7000"),
+    "blocked-udp": lambda: firewall("udp", "udp dport 7000"),
+    "heavy-loss": lambda: firewall("loss", "numgen random mod 100 < 50"),
+    "small-mtu": small_mtu,
+    "wrong-address": lambda: option("address", f"--advertise={address(99)}"),
+    "missing-key": lambda: missed_rotation("keys", (OLD, NEW)),
+    "deaf-key": lambda: missed_rotation("keys", (OLD, NEW), (NEW, OLD)),
+    "outdated-key": lambda: missed_rotation("refused", (OLD, NEW), (NEW, OLD), (NEW,)),
+    "no-key": lambda: option("refused", usual=keys(0, OLD)),
+    "open-key-file": open_key_file,
+    "other-label": lambda: option("label", "--label=test"),
+    "other-interval": lambda: option("interval", "--interval=2s"),
+    "other-transport": lambda: option("transport", "--tcp-only"),
+    "missing-zone": lambda: option("zone", usual=["--zone=eu-1"]),
+    "misspelled-zone": lambda: option("zone", "--zone=EU-1", usual=["--zone=eu-1"]),
+    "stalls": stalls,
+    "failing-check": failing_check,
+    "encryption": encryption_on_and_off,
+    "calm": calm,
+    "crowd": crowd,
+}
+if len(sys.argv) < 3:
+    print(*scenes, sep="\n")
+    sys.exit()
+lab = Lab(5)
+os.chdir(lab.folder)
+os.umask(0o077)
+scenes[sys.argv[2]]()
