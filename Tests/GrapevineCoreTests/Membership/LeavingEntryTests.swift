@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-/// Tests the announcement before a leave (docs/internals/protocol.md#leaving).
+/// Tests the announcement before a leave (docs/internals/membership.md#leaving).
 struct LeavingEntryTests {
   private static func cluster() -> Pump {
     var pump = Pump()

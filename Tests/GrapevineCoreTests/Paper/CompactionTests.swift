@@ -3,7 +3,7 @@ import Testing
 
 /// Tests the rules for compaction and anti-entropy.
 ///
-/// See docs/internals/protocol.md#anti-entropy.
+/// See docs/internals/replication.md#anti-entropy.
 struct CompactionTests {
   /// a@1, b@2, then b deleted @3, c@4.
   private static func owner() -> MemberRecord {

@@ -4,7 +4,7 @@ import Testing
 
 /// Tests the rules for suspecting a member and declaring it down.
 ///
-/// See docs/internals/failure-detection.md#suspicion.
+/// See docs/internals/membership.md#suspicion.
 struct DeclareDownRuleTests {
   /// Creates a cluster with a silent target that the node doesn't observe, so that only other
   /// members suspect it.

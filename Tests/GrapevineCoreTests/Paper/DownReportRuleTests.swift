@@ -3,7 +3,7 @@ import Testing
 
 /// Tests how a node handles another member's report that a member is down.
 ///
-/// See docs/internals/failure-detection.md#declared-down.
+/// See docs/internals/membership.md#declared-down.
 struct DownReportRuleTests {
   private static let down = MemberStatus(state: .down)
 

@@ -3,7 +3,7 @@ import Testing
 
 /// Tests that a node that is paused, late or isolated doesn't blame its peers.
 ///
-/// See docs/internals/failure-detection.md#when-a-node-doesnt-trust-itself.
+/// See docs/internals/membership.md#when-a-node-doesnt-trust-itself.
 struct LocalHealthRuleTests {
   @Test(arguments: [1, 10, 600])
   func `a node that was paused probes and suspects nobody when it resumes`(seconds: Int) {

@@ -3,7 +3,7 @@ import Testing
 
 /// Tests the rules for member statuses and how they merge.
 ///
-/// See docs/internals/protocol.md#member-status.
+/// See docs/internals/membership.md#member-status.
 struct MemberStatusRuleTests {
   private static func status(
     _ incarnation: UInt64,

@@ -3,7 +3,7 @@ import Testing
 
 /// Tests the rules for changes to a node's own state.
 ///
-/// See docs/internals/protocol.md#state.
+/// See docs/internals/replication.md#state.
 struct OwnerStateTests {
   @Test func `setting an unchanged value is a no-op, and any other set gets the next version`() {
     var state = Samples.state()

@@ -4,7 +4,7 @@ import Testing
 
 /// Tests the rules for probing a silent member.
 ///
-/// See docs/internals/failure-detection.md#probe-and-indirect-probe.
+/// See docs/internals/membership.md#probe-and-indirect-probe.
 struct ProbeRuleTests {
   @Test func `a silent member is probed directly, through relays and by stream, in two rounds`()
     throws

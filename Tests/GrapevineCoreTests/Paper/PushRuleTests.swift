@@ -4,7 +4,7 @@ import Testing
 
 /// Tests the rules for tree push.
 ///
-/// See docs/internals/protocol.md#dissemination.
+/// See docs/internals/replication.md#pushes.
 @Suite(.computing) struct PushRuleTests {
   /// Creates a converged cluster and then drops all heartbeats, so that only pushes propagate
   /// changes.

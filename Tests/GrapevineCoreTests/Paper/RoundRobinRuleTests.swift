@@ -3,7 +3,7 @@ import GrapevineCore
 import Testing
 
 /// Tests round-robin heartbeats and how observers alert each other
-/// (docs/internals/failure-detection.md).
+/// (docs/internals/membership.md#silence).
 struct RoundRobinRuleTests {
   /// Creates a cluster of four nodes that all observe each other.
   private static func quartet(pace: Int = 3) -> Stage {

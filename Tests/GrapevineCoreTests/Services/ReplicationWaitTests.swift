@@ -2,7 +2,7 @@ import TestSupport
 import GrapevineCore
 import Testing
 
-/// Tests the rules of docs/internals/protocol.md#waiting-for-replication.
+/// Tests the rules of docs/internals/replication.md#waiting-for-replication.
 @Suite(.computing) struct ReplicationWaitTests {
   private static func cluster(_ count: Int) -> Pump {
     var pump = Pump()

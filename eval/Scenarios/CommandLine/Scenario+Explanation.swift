@@ -148,7 +148,7 @@ extension Scenario {
     --seed. Workers serve the keys of a ring; their work is quick, slow, stuck or throws. They \
     join, leave, crash, pause and are cut off, and so are nodes outside the ring. A run fails if \
     it breaks one of five promises: exclusion, fencing, stability, progress or economy. \
-    docs/internals/protocol.md states them. \
+    docs/guides/locks.md states them. \
     With --majority, clocks also drift, single links fail, and \
     members are replaced behind cuts. Each failure prints the command that repeats it.
     """,
