@@ -117,7 +117,7 @@ extension Stage {
         case .locks(let batch) where knowsBatches:
           let replies = LockBatch(pauseLimit: 1_000, items: batch.items.map(answer))
           Inquiry.write(.locks(replies), sequence, to: &body)
-        case .locks, .lease, .relayed: continue
+        case .locks, .lease, .echo, .report, .relayed: continue
         }
         send(0, .reply, body)
       }
