@@ -259,11 +259,7 @@ extension FailureDetector {
     // Count the answer like a packet. The member is alive and could confirm suspicions, so this
     // node is not the last survivor.
     recordHeard(peer, &node)
-    // Only the member's observers sync with it, not every node that samples it at random.
-    guard !observations[index].isSample, let slot = node.members.slot(of: peer) else {
-      return false
-    }
-    if observations[index].pings.recordStreamAnswer() {
+    if observations[index].pings.recordStreamAnswer(), let slot = node.members.slot(of: peer) {
       node.emit(.answersByStreamOnly(node.members.id(inSlot: slot)))
     }
     return true
