@@ -21,6 +21,7 @@ extension Engine {
         delta.answer = (sequence, Int(count))
         continue
       }
+      if replication.defers(section, in: delta.flags), section.claim == nil { continue }
       let isNewMember = section.key == peer && !node.members.contains(peer)
       let version = node.members.slot(of: section.key).map { node.members.state($0).version } ?? 0
       let refusedCount = node.metrics.stateRefused

@@ -80,6 +80,13 @@ extension Replication {
 // MARK: Deltas
 
 extension Replication {
+  /// Returns whether a section's entries must wait for a large entry that is on its way.
+  @inline(__always)
+  func defers(_ section: Section, in flags: Delta.Flags) -> Bool {
+    flow.pulls.gaps.count > 0 && section.state.map { !$0.isComplete && !$0.isPointer } == true
+      && flow.pulls.gaps.awaitsLargeEntry(of: section.key, isOffered: flags.contains(.stream))
+  }
+
   /// Records what one of a delta's sections did to its replica, which was at `version`.
   mutating func record(
     _ section: Section,

@@ -47,6 +47,24 @@ import Testing
     try simulation.requireConvergence(within: .seconds(20))
   }
 
+  @Test(.slow, arguments: [500, 2_000])
+  func `a large value arrives without streams although it keeps changing`(period: Int) throws {
+    let simulation = try formed()
+    simulation.conditions.latency = .fixed(.milliseconds(40))
+    BlockedPath.inboundTCP.apply(to: 2, in: simulation)
+    BlockedPath.outboundTCP.apply(to: 2, in: simulation)
+    var seen: Set<UInt8?> = [nil]
+    for step in 0..<30_000 / period {
+      try simulation.update(
+        0,
+        [large(100 * period + 50_000, UInt8(step))[0], .set("\(step)", to: 1)]
+      )
+      try simulation.run(for: .milliseconds(period))
+      seen.insert(simulation.member(named: "node-0", at: 2)?["large"]?.first)
+    }
+    #expect(seen.count > 3)
+  }
+
   @Test(arguments: [10, 300_000]) func `a snapshot arrives without streams`(size: Int) throws {
     let simulation = try formed { ($0.compactThreshold, $0.tombstoneAge) = (1, .seconds(1)) }
     try simulation.update(0, [.set("gone", to: ""), .set("kept", to: "")])

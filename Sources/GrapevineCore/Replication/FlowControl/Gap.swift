@@ -75,6 +75,15 @@ struct Gap: Sendable {
   var isAnywhere: Bool { sign.cause == .push && failures.count == 0 && way == .packets }
   var wantsParcel: Bool { way == .parcels && !isRefused }
 
+  /// Returns whether a stream or a parcel is bringing what a cut section would skip.
+  ///
+  /// A large entry that is overwritten moves to the end. A replica that took the small entries
+  /// before it each time would start that transfer again and again.
+  func awaitsLargeEntry(isOffered: Bool) -> Bool {
+    guard way != .packets, !isResting, failures.count <= Gaps.attemptLimit / 2 else { return false }
+    return isOffered || way == .parcels && prefix?.base == progress.version
+  }
+
   /// For how long peers have shown the gap while several pulls brought nothing.
   var stallTime: TimeAmount {
     failures.count <= Gaps.attemptLimit / 2 ? .zero : witness.at.since(progress.at)

@@ -18,6 +18,10 @@ package struct Gaps: Sendable {
   func contains(_ key: MemberKey) -> Bool { gaps.contains { $0.key == key && !$0.isResting } }
   func wantsParcel(of key: MemberKey) -> Bool { gaps.contains { $0.key == key && $0.wantsParcel } }
 
+  func awaitsLargeEntry(of key: MemberKey, isOffered: Bool) -> Bool {
+    gaps.contains { $0.key == key && $0.awaitsLargeEntry(isOffered: isOffered) }
+  }
+
   /// Returns the time of the next pull that isn't due yet.
   func nextDue(after now: Instant) -> Instant {
     gaps.lazy.map(dueAt).filter { $0 > now }.min() ?? .never
