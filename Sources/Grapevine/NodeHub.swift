@@ -215,9 +215,13 @@ extension NodeHub: NodeRuntimeDelegate {
     return true
   }
 
-  func reviewProblems(in engine: inout Engine, now: Instant) -> Bool {
+  func review(_ engine: inout Engine, now: Instant) -> Bool {
     defer { if engine.wantsProblems { engine.supply(log.problems.current) } }
-    guard log.review(&engine, now: now) else { return false }
+    let indexes = views.removeOutdatedIndexes(in: &engine)
+    if !indexes.isEmpty {
+      state.withLock { $0.callbacks.append { withExtendedLifetime(indexes) {} } }
+    }
+    guard log.review(&engine, now: now) || !indexes.isEmpty else { return false }
     needsDelivery.store(true, ordering: .sequentiallyConsistent)
     return true
   }
@@ -297,6 +301,8 @@ extension NodeHub {
       case .inProgress(let promises): state.leaveState = .inProgress(promises + [promise])
       case .notRequested, .delivering:
         state.leaveState = .inProgress([promise])
+        views.collectStatus(of: name)
+        peerPublisher.recordChange()
         state.callbacks.append(messages.progress.wake)
         return true
       }

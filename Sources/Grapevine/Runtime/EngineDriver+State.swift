@@ -45,11 +45,11 @@ extension EngineDriver.State {
   /// Whether the driver is attached to a loop and has not been shut down.
   var isRunning: Bool { clientID != nil && !hasEnded }
 
-  /// Lets the delegate review the problems if that is due, and returns it if it must deliver.
-  mutating func reviewProblems(at now: Instant) -> (any NodeRuntimeDelegate)? {
+  /// Lets the delegate review the engine if that is due, and returns it if it must deliver.
+  mutating func review(at now: Instant) -> (any NodeRuntimeDelegate)? {
     guard now >= nextReviewAt || engine.wantsProblems, isRunning else { return nil }
     nextReviewAt = now + .seconds(2)
-    return delegate?.reviewProblems(in: &engine, now: MonotonicClock.now()) == true ? delegate : nil
+    return delegate?.review(&engine, now: MonotonicClock.now()) == true ? delegate : nil
   }
 
   /// Drains the engine's outputs: events to the delegate, stream actions to the queue, and at most

@@ -73,7 +73,7 @@ extension LoopTurn {
       engine.advance(to: now)
     }
     delegate =
-      driver.state.withLock { [now = context.polledAt] in $0.reviewProblems(at: now) } ?? delegate
+      driver.state.withLock { [now = context.polledAt] in $0.review(at: now) } ?? delegate
   }
 
   /// Tells the engine how long its packets have been waiting for dials, or for a dialer's tasks.

@@ -14,7 +14,7 @@ package protocol NodeRuntimeDelegate: AnyObject, Sendable {
   /// Called under the engine's lock with some of its timers, and with all during a checkup.
   ///
   /// Returns whether `deliver` must be called.
-  func reviewProblems(in engine: inout Engine, now: Instant) -> Bool
+  func review(_ engine: inout Engine, now: Instant) -> Bool
   /// Called outside the lock after one or more `collect` calls.
   ///
   /// It must return quickly, and may call the runtime.
@@ -34,7 +34,7 @@ extension NodeRuntimeDelegate {
   package func collectOwnChanges(after version: Version, in engine: borrowing Engine) -> Bool {
     false
   }
-  package func reviewProblems(in engine: inout Engine, now: Instant) -> Bool { false }
+  package func review(_ engine: inout Engine, now: Instant) -> Bool { false }
   package func socketFailed(_ socket: String, _ error: SystemError, retryError: SystemError?) {}
   package func socketRecovered(_ socket: String) {}
 }

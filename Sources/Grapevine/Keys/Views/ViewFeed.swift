@@ -25,12 +25,15 @@ final class ViewFeed: Sendable {
     var changes: [NameKey: Change]?
     var changeCount: Int = 0
     var viewSize: Int = 0
+    /// Many changes that are obsolete; freeing them must wait until the engine is unlocked.
+    var discarded: [Change] = []
   }
 
   /// The number of changes that are tracked beyond the view's size.
   ///
   /// After more changes than that, it costs no more to reload the view.
   static var spareLimit: Int { 4_096 }
+  private static var discardThreshold: Int { 256 }
 
   let selection: Selection
   let readers = Waiters()
@@ -48,13 +51,27 @@ final class ViewFeed: Sendable {
   /// Returns whether the readers must be woken.
   func record(_ key: String?, of member: String) -> Bool {
     state.withLock { state in
+      if key == nil, state.changeCount > Self.discardThreshold,
+        case .keys(let sets)? = state.changes?[NameKey(name: member)]
+      {
+        state.discarded.append(.keys(sets))
+      }
       guard state.changes?[NameKey(name: member), default: .keys([:])].add(key) == true else {
         return false
       }
       state.changeCount += 1
-      if state.changeCount > state.viewSize + Self.spareLimit { state.changes = nil }
-      return state.changeCount == 1
+      if state.changeCount > state.viewSize + Self.spareLimit {
+        let all = state.changes.take() ?? [:]
+        state.discarded += all.values
+      }
+      return state.changeCount == 1 || !state.discarded.isEmpty
     }
+  }
+
+  /// Wakes the readers, and frees obsolete changes; call this outside the engine's lock.
+  func wake() {
+    readers.wake()
+    withExtendedLifetime(state.withLock { exchange(&$0.discarded, with: []) }) {}
   }
 
   /// Removes and returns the changes; nil means that all members must be reloaded.

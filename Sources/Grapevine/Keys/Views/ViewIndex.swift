@@ -42,6 +42,9 @@ package struct ViewIndex<Value: Sendable>: Sendable {
         return ItemTree.Change(nil, at: position)
       }
     }
+    if indexed.versions.capacity > 8 * indexed.versions.count + 64 {
+      indexed.versions = Dictionary(uniqueKeysWithValues: indexed.versions.map { ($0, $1) })
+    }
     if !indexed.versions.isEmpty { members[name] = indexed }
     root = ItemTree.applying(changes, to: root)
   }

@@ -12,6 +12,8 @@ final class ViewRouter: Sendable {
     /// The views that are still finding out which members they must follow.
     var loading: ObjectList<ViewFeed> = ObjectList()
     var indexes: [NameKey: Locked<PrefixIndex>] = [:]
+    /// The members whose indexes are large, with the most keys that each has had.
+    var largeIndexes: [MemberID: Int] = [:]
     var feedsToWake: [ViewFeed] = []
 
     mutating func record(_ key: String?, of member: String, in feeds: [ViewFeed]) {
@@ -64,8 +66,11 @@ extension ViewRouter {
   }
 
   /// Returns the index of a member's keys, which all views share.
-  func index(of member: String) -> Locked<PrefixIndex> {
-    state.withLock { state in
+  func index(of snapshot: EntrySnapshot) -> Locked<PrefixIndex> {
+    state.withLock { [member = snapshot.member.name] state in
+      if snapshot.count > state.largeIndexes[snapshot.member] ?? ViewFeed.spareLimit {
+        state.largeIndexes[snapshot.member] = snapshot.count
+      }
       let index = state.indexes[NameKey(name: member)] ?? Locked(PrefixIndex())
       state.indexes[NameKey(name: member)] = index
       return index
@@ -86,7 +91,10 @@ extension ViewRouter {
     case .expired(let id):
       collectStatus(of: id.name)
       let name = NameKey(name: id.name)
-      state.withLock { ($0.followers[name], $0.indexes[name]) = (nil, nil) }
+      state.withLock { state in
+        state.followers[name] = nil
+        if state.largeIndexes[id] == nil { state.indexes[name] = nil }
+      }
     case .nameConflict: break
     }
   }
@@ -111,8 +119,19 @@ extension ViewRouter {
     return true
   }
 
+  /// Removes the large indexes whose keys are mostly gone; free them after unlocking the engine.
+  func removeOutdatedIndexes(in engine: inout Engine) -> [Locked<PrefixIndex>] {
+    state.withLock { state in
+      state.largeIndexes.compactMap { member, count in
+        guard engine.entrySnapshot(of: member)?.count ?? 0 < count / 2 else { return nil }
+        state.largeIndexes[member] = nil
+        return state.indexes.removeValue(forKey: NameKey(name: member.name))
+      }
+    }
+  }
+
   func deliver() {
-    for feed in state.withLock({ exchange(&$0.feedsToWake, with: []) }) { feed.readers.wake() }
+    for feed in state.withLock({ exchange(&$0.feedsToWake, with: []) }) { feed.wake() }
   }
 
   /// Wakes all readers after the node has stopped.

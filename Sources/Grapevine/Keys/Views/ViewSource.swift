@@ -129,7 +129,7 @@ final class ViewSource<Value: Sendable>: Sendable {
       let entry = engine.entry(key, of: name)
       return .allKeys(member) { entry.map { [$0] } ?? [] }
     case (.everything, .prefix(let prefix)):
-      let index = hub.views.index(of: name)
+      let index = hub.views.index(of: snapshot)
       return .allKeys(member) { index.withLock { $0.entries(withPrefix: prefix, in: snapshot) } }
     }
   }

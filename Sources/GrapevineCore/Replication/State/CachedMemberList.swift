@@ -15,6 +15,8 @@ package struct CachedMemberList: Sendable {
   package static var changeLimit: Int { 256 }
   /// The number of rounds for which an unread list keeps outdated entries in memory.
   package static var roundLimit: Int { 20 }
+  /// The size in bytes from which a state counts as large.
+  static var largeSize: Int { 262_144 }
   private static var expiryPrecision: TimeAmount { .milliseconds(10) }
 
   init(hasEntries: Bool, now: Instant) { (self.hasEntries, time) = (hasEntries, now) }
@@ -24,8 +26,12 @@ package struct CachedMemberList: Sendable {
       && outdatedRoundCount <= Self.roundLimit
   }
 
-  mutating func recordChange(of key: MemberKey, named name: String) {
-    if changedKeys.insert(key).inserted { changedNames.append(name) }
+  mutating func recordChange(of key: MemberKey, named name: String, isLarge: Bool) {
+    guard changedKeys.insert(key).inserted else { return }
+    changedNames.append(name)
+    // While the list shares a large state, each write would copy the table of its pages.
+    guard isLarge, hasEntries, case (let index, true) = find(name) else { return }
+    members[index].content = MemberEntries([])
   }
 
   mutating func beginRound() {
@@ -48,9 +54,14 @@ package struct CachedMemberList: Sendable {
     return changedNames.removeLast()
   }
 
-  mutating func replace(_ name: String, with member: Member?) {
+  private func find(_ name: String) -> (index: Int, isListed: Bool) {
     let index = members.indices.partitionPoint { members[$0].name.compareBytes(with: name) >= 0 }
-    switch (member, index < members.count && members[index].name.hasSameBytes(as: name)) {
+    return (index, index < members.count && members[index].name.hasSameBytes(as: name))
+  }
+
+  mutating func replace(_ name: String, with member: Member?) {
+    let (index, isListed) = find(name)
+    switch (member, isListed) {
     case (let member?, true): members[index] = member
     case (let member?, false): members.insert(member, at: index)
     case (nil, true): members.remove(at: index)

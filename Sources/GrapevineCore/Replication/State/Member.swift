@@ -82,7 +82,7 @@ public struct Member: Sendable, Hashable, Codable {
   public internal(set) var expiry: Duration?
   /// Whether the member is the node that produced this snapshot.
   public let isSelf: Bool
-  private let content: MemberEntries
+  var content: MemberEntries
 
   package init(
     id: MemberID,

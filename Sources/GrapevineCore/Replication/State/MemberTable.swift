@@ -264,7 +264,8 @@ extension MemberTable {
   @inline(never)
   private mutating func outdateLists(at slot: Int) {
     let (key, name) = (store.key(slot), store.name(slot))
-    updateCachedLists { $0.recordChange(of: key, named: name) }
+    let isLarge = state(slot).footprint >= CachedMemberList.largeSize
+    updateCachedLists { $0.recordChange(of: key, named: name, isLarge: isLarge) }
   }
 
   mutating func updateCachedLists(_ body: (inout CachedMemberList) -> Void) {

@@ -3,6 +3,8 @@ package struct EntrySnapshot: Sendable {
   package let member: MemberID
   let state: VersionedState
 
+  package var count: Int { state.liveCount }
+
   /// Returns the entry of `key`, or a tombstone if there is none.
   package func entry(_ key: String) -> Entry {
     state.find(key)?.entry ?? Entry(key: key, value: [], version: 0, isDeleted: true)
