@@ -95,6 +95,16 @@ import Testing
     #expect(Set(simulation.engine(at: 0).suspectedProblems.map(\.subject)) == ["n1", "n2"])
   }
 
+  @Test func `a node that is cut off names itself, also after it has forgotten the others`() throws
+  {
+    let simulation = try formed(4)
+    _ = simulation.isolate([3])
+    for seconds in [30, 90] {
+      try simulation.run(for: .seconds(seconds))
+      #expect(try findings(simulation, at: 3) == ["alone n3"])
+    }
+  }
+
   @Test func `equal problems are merged, and a long report is cut and counted`() throws {
     let simulation = try formed(3)
     let text = String(repeating: "\u{E9}", count: 1_000)

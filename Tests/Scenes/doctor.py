@@ -113,7 +113,6 @@ def missed_rotation(kind, *steps):
 def open_key_file():
     cluster(lambda host: keys(host, OLD))
     os.chmod(f"key{VICTIM}", 0o644)
-    keys(VICTIM, OLD)
     expect("access", lambda: os.chmod(f"key{VICTIM}", 0o640))
 
 

@@ -8,22 +8,28 @@ final class KeyReloader: Sendable {
   private let file: KeyFile
   private let content: CommandHealth
   private let access: CommandHealth
-  /// Waits for the file's mode to be mended; its lock also keeps reloads apart.
-  private let watch: Locked<Task<Void, any Error>?> = Locked(nil)
+  /// What was last said about the file's mode; the lock also keeps reloads apart.
+  private let reported: Locked<String?> = Locked(nil)
+
+  private static let accessCheckInterval: Duration = .seconds(20)
 
   init(_ file: KeyFile, on node: Node) {
     self.file = file
     content = CommandHealth("reload", "--key-file", cure: "mend the file, and reload", on: node)
     access = CommandHealth("access", "--key-file", cure: "run chmod o-rw on it", on: node)
-    watch.withLock { $0 = checkAccess() }
+    checkAccess()
+    Task { [weak self] in
+      repeat {
+        try await Task.sleep(for: Self.accessCheckInterval)
+      } while self?.checkAccess() != nil
+    }
   }
 
   func handleSignal() { try? reload() }
 
   func reload() throws {
-    try watch.withLock { watch in
-      watch?.cancel()
-      watch = checkAccess()
+    checkAccess()
+    try reported.withLock { _ in
       do {
         try file.reload()
         content.show(nil)
@@ -42,13 +48,10 @@ final class KeyReloader: Sendable {
     return "all users can \(verb) the key file “\(Argument(file.path))”"
   }
 
-  private func checkAccess() -> Task<Void, any Error>? {
-    access.show(exposure)
-    guard let cause = exposure else { return nil }
-    Diagnostics.warn(cause)
-    return Task {
-      while exposure != nil { try await Task.sleep(for: .seconds(10)) }
-      access.show(nil)
+  private func checkAccess() {
+    reported.withLock { [cause = exposure] reported in
+      access.show(cause)
+      if cause != exchange(&reported, with: cause) { cause.map(Diagnostics.warn) }
     }
   }
 }

@@ -111,6 +111,7 @@ extension Joiner {
         return attempt
       }
       if previous == nil { report(.waiting(attempt.failures)) }
+      if previous != nil { node.listAsAlone(attempt.failures) }
       previous = attempt
       try? await Task.sleep(for: Self.retryDelay)
     }

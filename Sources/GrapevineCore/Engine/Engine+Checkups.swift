@@ -24,7 +24,8 @@ extension Engine {
         else { return nil }
         let report = member.isDown ? nil : answer?.report
         return Diagnosis.Entry(member: member, report: report, isOld: answer?.isOld == true)
-      }
+      },
+      hasSeeds: !heartbeats.seeds.isEmpty
     )
   }
 

@@ -21,9 +21,11 @@ struct Checkups: Sendable {
   }
 
   mutating func advance(_ node: inout LocalNode) -> [InquiryBatch] {
-    defer { schedule() }
+    let isDue = node.clock >= runs.first?.nextDue ?? .never
+    let requests = isDue ? runs[0].advance(&reporter, &node) : []
     reporter.advance(&node)
-    return node.clock >= runs.first?.nextDue ?? .never ? runs[0].advance(&reporter, &node) : []
+    schedule()
+    return requests
   }
 
   mutating func finish(_ node: inout LocalNode) {

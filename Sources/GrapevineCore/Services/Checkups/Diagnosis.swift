@@ -35,13 +35,38 @@ package struct Diagnosis: Sendable {
     ]
   }
 
-  init(_ entries: [Entry]) {
+  init(_ entries: [Entry], hasSeeds: Bool) {
     self.entries = entries
     findings = settingFindings + pathFindings + absences
     let hasOddKeys = findings.contains { $0.problem.kind == .keys }
     findings += reportedFindings(hasOddKeys: hasOddKeys)
     removeSymptoms()
+    if entries.allSatisfy({ $0.member.isSelf || $0.report == nil && !$0.isOld }) {
+      blameIsolation(hasSeeds: hasSeeds)
+    }
     mergeEqualFindings()
+  }
+
+  /// Names the asking node if it has trouble with all others, or has lost them.
+  private mutating func blameIsolation(hasSeeds: Bool) {
+    guard let own = entries.first?.member, own.isSelf else { return }
+    let kinds: [Problem.Kind] = [.label, .refused, .down, .silent]
+    let others = findings.filter { kinds.contains($0.problem.kind) }
+    let names = Set(others.flatMap(\.members)).sorted()
+    guard names.count > 1 || hasSeeds && entries.count == 1 && names.isEmpty else { return }
+    findings.removeAll { kinds.contains($0.problem.kind) }
+    guard !findings.contains(where: { [.alone, .keys].contains($0.problem.kind) }) else { return }
+    let kind = kinds.first { kind in others.contains { $0.problem.kind == kind } }
+    let (cause, part) =
+      switch kind {
+      case .label?: ("refuses all \(names.count) hosts that it hears", "label")
+      case .refused?: ("refuses all \(names.count) hosts that it hears", "encryption keys")
+      case nil: ("is alone, and reaches none of its seeds", "network")
+      default: ("reaches none of the \(names.count) other members", "network")
+      }
+    let cure = "check its \(part), and run the doctor on another host"
+    let problem = Problem(.alone, cause: "this node \(cause)", cure: cure)
+    findings.append(Finding(members: [own.name], problem: problem))
   }
 
   private var absences: [Finding] {

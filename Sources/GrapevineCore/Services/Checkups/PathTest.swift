@@ -16,8 +16,8 @@ struct PathTest: Sendable {
   /// The steps that open a stream; TCP itself would wait a second after a lost packet.
   private static var dialingSteps: [Int] { [0, 8, 16] }
 
-  init(_ node: inout LocalNode) {
-    (sequence, nextDue) = (node.expectAck(for: .checkup), node.clock)
+  init(at start: Instant, _ node: inout LocalNode) {
+    (sequence, nextDue) = (node.expectAck(for: .checkup), max(start, node.clock))
     guard node.phase == .active, node.isResident(node.slot) else { return }
     for slot in LiveSlots(on: Arc(excluding: node.key), of: .all, in: node.members) {
       if node.isResident(slot) { paths.append(.init(to: node.members.key(inSlot: slot))) }

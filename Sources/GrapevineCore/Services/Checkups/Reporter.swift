@@ -11,8 +11,8 @@ struct Reporter: Sendable {
   private var checkups: [(number: SequenceNumber, isWaiting: Bool)] = []
 
   private static var checkupLimit: Int { 16 }
-  /// The time for which a report also serves new checkups, so that no peer can cause a flood.
-  private static var rest: TimeAmount { .seconds(1) }
+  /// The pause between two tests, so that no peer can cause a flood.
+  private static var rest: TimeAmount { .milliseconds(250) }
   /// How many problems of one kind a report lists.
   private static var kindLimit: Int { 8 }
 
@@ -21,8 +21,8 @@ struct Reporter: Sendable {
     -> ReportPage
   {
     if !checkups.contains(where: { $0.number == checkup }) {
-      if test == nil, node.clock >= restsUntil { test = PathTest(&node) }
-      checkups = checkups.suffix(Self.checkupLimit - 1) + [(checkup, test != nil)]
+      if test == nil { test = PathTest(at: restsUntil, &node) }
+      checkups = checkups.suffix(Self.checkupLimit - 1) + [(checkup, true)]
     }
     guard !checkups.contains(where: { $0 == (checkup, true) }) else { return .pending }
     let size = ReportPage.sizeLimit
