@@ -48,6 +48,13 @@ import Testing
     }
   }
 
+  @Test func `closed TCP and a small MTU on one host are two findings`() throws {
+    let simulation = try formed()
+    let rule = LinkRule(datagramSizeLimit: 1_000, dropsStreams: true)
+    for node in 0..<4 { simulation.setLink(from: node, to: 4, rule) }
+    #expect(try findings(simulation).sorted() == ["mtu n4", "tcp n4"])
+  }
+
   @Test func `distance and a little loss are no problem`() throws {
     for seed in 1...Scale.pick(3, full: 200) {
       let simulation = try formed(1 + 3 * seed % 20, seed: UInt64(seed))

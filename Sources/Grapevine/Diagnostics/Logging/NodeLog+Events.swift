@@ -31,7 +31,11 @@ extension NodeLog {
       )
     case .wasPaused(let duration):
       append(.warning, "the process did not run for a while", ["duration": duration.readable])
-      problems.record(Problem(.stalls, cause: "the process stalls again and again"), .repeated)
+      let problem = Problem(
+        .stalls,
+        cause: "the process has stalled, last for \(duration.readable)"
+      )
+      problems.record(problem, duration >= .seconds(3) ? .recurring : .repeated)
     case .superseded(let winner, let address):
       begin(
         .init(.name, winner.name),

@@ -5,7 +5,9 @@ extension Diagnosis {
     let source: Int
     let target: Int
     let path: MemberReport.Path
-    let faults: [Problem.Kind]
+    /// The faults that no finding explains yet.
+    var faults: [Problem.Kind]
+    var isExplained: Bool = false
   }
 
   /// A possible place of a fault.
@@ -22,18 +24,24 @@ extension Diagnosis {
   private static var lossMinimum: Int { 10 }
 
   var pathFindings: [Finding] {
-    let links = links
+    var links = links
     guard links.contains(where: { !$0.faults.isEmpty }) else { return [] }
     // The stable sort keeps the more specific of two places of equal size first.
-    let places = (hosts(of: links) + regions(of: links)).sorted { $0.links.count > $1.links.count }
-    var explained: Set<Int> = []
+    let places =
+      (hosts(of: links, named: \.description) + hosts(of: links, named: \.address)
+      + regions(of: links)).sorted { $0.links.count > $1.links.count }
     var findings: [Finding] = []
     for place in places + pairs(of: links) {
-      let open = place.links.filter { !explained.contains($0) }.map { links[$0] }
+      let open = place.links.map { links[$0] }.filter { !$0.isExplained }
       guard 2 * open.count > place.links.count, open.allSatisfy({ !$0.faults.isEmpty }),
-        case let causes = Self.causes(of: open), !causes.isEmpty
+        case let causes = self.causes(of: open), !causes.isEmpty
       else { continue }
-      explained.formUnion(place.links + place.nearby)
+      // Closed TCP and a small MTU don't hide each other.
+      let others: [Problem.Kind] = [.tcp, .mtu].filter { kind in !causes.contains { $0.0 == kind } }
+      for index in place.links + place.nearby {
+        links[index].faults.removeAll { others.count == 2 || !others.contains($0) }
+        links[index].isExplained = links[index].faults.isEmpty
+      }
       findings += causes.map { kind, text in
         let names = place.members.map { entries[$0].member.name }
         return Finding(members: names, problem: Problem(kind, cause: "\(text) \(place.text)"))
@@ -47,34 +55,38 @@ extension Diagnosis {
       entries[$0].member.isLive && entries[$0].report?.wasPaused != true
     }
     let indices = Dictionary(usable.map { (MemberKey(entries[$0].member.id), $0) }) { $1 }
+    let hosts = entries.map { $0.member.address.with(port: 0) }
+    let hasSeveralHosts = Set(hosts).count > 1
     return usable.flatMap { source in
       (entries[source].report?.paths ?? []).compactMap { path in
         guard let target = indices[path.peer], path.pingCount > 0 else { return nil }
         // Older releases don't answer the full packets.
         let faults = path.faults.filter { $0 != .mtu || entries[target].report != nil }
+        // A path within a host passes no firewall, so it clears no member.
+        if hasSeveralHosts, hosts[source] == hosts[target], faults.isEmpty { return nil }
         return Link(source: source, target: target, path: path, faults: faults)
       }
     }
   }
 
-  private func hosts(of links: [Link]) -> [Place] {
-    let inbound = Dictionary(grouping: links.indices) { links[$0].target }
-    let outbound = Dictionary(grouping: links.indices) { links[$0].source }
-    return entries.indices.flatMap { index -> [Place] in
-      let (to, from) = (inbound[index] ?? [], outbound[index] ?? [])
-      guard to.count > 1 else { return [] }
-      let address = entries[index].member.address
-      let toHost = Place(
-        members: [index],
-        text: "on the way to \(address)",
-        links: to,
-        nearby: from
-      )
-      guard from.count > 1 else { return [toHost] }
-      return [
-        Place(members: [index], text: "to and from \(address)", links: to + from), toHost,
-        Place(members: [index], text: "on the way from \(address)", links: from, nearby: to),
-      ]
+  /// Returns the ways to and from each member or host.
+  private func hosts(of links: [Link], named name: (Endpoint) -> String) -> [Place] {
+    let names = entries.map { name($0.member.address) }
+    let members = Dictionary(grouping: entries.indices) { names[$0] }
+    let inbound = Dictionary(grouping: links.indices) { names[links[$0].target] }
+    let outbound = Dictionary(grouping: links.indices) { names[links[$0].source] }
+    return Set(names).sorted().flatMap { name -> [Place] in
+      let (to, from, members) = (inbound[name] ?? [], outbound[name] ?? [], members[name] ?? [])
+      // With only two hosts, either can be at fault.
+      guard
+        Set((to + from).flatMap { [names[links[$0].source], names[links[$0].target]] }).count > 2
+      else { return [] }
+      let ways = [
+        Place(members: members, text: "on the way to \(name)", links: to, nearby: from),
+        Place(members: members, text: "on the way from \(name)", links: from, nearby: to),
+      ].filter { $0.links.count > 1 }
+      let both = Place(members: members, text: "to and from \(name)", links: to + from)
+      return to.isEmpty || from.isEmpty ? ways : [both] + ways
     }
   }
 
@@ -107,16 +119,19 @@ extension Diagnosis {
   }
 
   /// Returns what failed links have in common.
-  private static func causes(of links: [Link]) -> [(Problem.Kind, String)] {
+  private func causes(of links: [Link]) -> [(Problem.Kind, String)] {
     let sent = links.reduce(0) { $0 + $1.path.pingCount }
     let lost = sent - links.reduce(0) { $0 + $1.path.ackCount }
     guard lost < sent else {
-      return links.allSatisfy(\.path.carriesStreams)
-        ? [(.udp, "UDP is blocked")] : [(.unreachable, "neither UDP nor TCP gets through")]
+      guard links.allSatisfy(\.path.carriesStreams) else {
+        return [(.unreachable, "nothing gets through")]
+      }
+      return links.allSatisfy { entries[$0.source].report?.usesOnlyStreams == true }
+        ? [(.loss, "connections open, but then hang,")] : [(.udp, "UDP is blocked")]
     }
     let clean = links.filter { $0.faults.contains(.tcp) || $0.faults.contains(.mtu) }
     guard 2 * clean.count > links.count else {
-      let isLossy = lost >= lossMinimum && clean.isEmpty
+      let isLossy = lost >= Self.lossMinimum && clean.isEmpty
       return isLossy ? [(.loss, "\(100 * lost / sent) % of the pings are lost")] : []
     }
     return [(.tcp, "TCP is blocked"), (.mtu, "large packets are dropped")].filter { kind, _ in

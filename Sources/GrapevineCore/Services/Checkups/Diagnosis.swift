@@ -45,6 +45,22 @@ package struct Diagnosis: Sendable {
       blameIsolation(hasSeeds: hasSeeds)
     }
     mergeEqualFindings()
+    blameOddVoters()
+  }
+
+  /// Keeps the most common complaint about each ring's voters, and names the member in it.
+  private mutating func blameOddVoters() {
+    let complaints = findings.filter { $0.problem.kind == .voters }
+    findings.removeAll { $0.problem.kind == .voters }
+    var rings: Set<String> = []
+    for var finding in complaints.sorted(by: { $0.members.count > $1.members.count })
+    where rings.insert(finding.problem.subject).inserted {
+      let words = finding.problem.cause.split(separator: " ")
+      if let odd = entries.first(where: { words.contains("\($0.member.id)") }) {
+        (finding.members, finding.witnesses) = ([odd.member.name], finding.members)
+      }
+      findings.append(finding)
+    }
   }
 
   /// Names the asking node if it has trouble with all others, or has lost them.
@@ -99,7 +115,10 @@ package struct Diagnosis: Sendable {
         // A member that has answered isn't the process that is refused.
         let names = suspects.filter { $0.report == nil && !$0.isOld || problem.kind == .dial }
         let name = names.count == 1 ? names[0].member.name : problem.subject
-        var general = Problem(problem.kind, cause: problem.cause, cure: problem.cure)
+        let isOther =
+          names.isEmpty && !suspects.isEmpty && problem.subject != suspects[0].member.name
+        let note = isOther ? " (a process beside \(suspects[0].member.name))" : ""
+        var general = Problem(problem.kind, cause: problem.cause + note, cure: problem.cure)
         general.duration = problem.duration
         return Finding(members: [name], problem: general, witnesses: [entry.member.name])
       }
@@ -128,7 +147,9 @@ package struct Diagnosis: Sendable {
     var (merged, indices): ([Finding], [[String]: Int]) = ([], [:])
     for finding in findings {
       let problem = finding.problem
-      let key = [problem.kind.rawValue, problem.subject, problem.cause]
+      let key =
+        [problem.kind.rawValue, problem.subject]
+        + (problem.kind == .address ? finding.members : [problem.cause])
       guard let index = indices[key] else {
         indices[key] = merged.count
         merged.append(finding)

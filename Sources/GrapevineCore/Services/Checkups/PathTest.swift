@@ -43,6 +43,8 @@ struct PathTest: Sendable {
       }
       guard step < Self.sendingSteps else { continue }
       for _ in 0..<Self.pingsPerStep where node.ping(slot, sequence) { paths[index].pingCount += 1 }
+      // On a connection, a segment that is too large would hold up all later packets.
+      if node.configuration.sendsOverConnections { paths[index].carriesLargePackets = true }
       guard !paths[index].carriesLargePackets else { continue }
       let request = Inquiry.Request.echo(Echo(packetSize: node.configuration.maximumPacketSize))
       node.send(request, sequence, to: node.members.endpoint(inSlot: slot))
