@@ -19,7 +19,12 @@ struct TopicHandler: Sendable, Equatable {
     -> Task<Void, Never>
   {
     let (name, messages) = (node.name, try node.messages(topic))
-    let health = CommandHealth("handler", topic, cure: "mend the command of --on", on: node)
+    let health = CommandHealth(
+      "handler",
+      topic,
+      cure: "mend its command, and send a message",
+      on: node
+    )
     try node.answer(topic) { try await handle($0, as: "question", on: name, timeout, log, health) }
     return Task {
       var (deadline, droppedCount) = (Instant.never, 0)

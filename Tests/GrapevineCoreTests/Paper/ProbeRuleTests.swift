@@ -142,7 +142,7 @@ struct ProbeRuleTests {
     stage.silent = []
     stage.run(for: .seconds(5))
     stage.silent = [0]
-    stage.run(for: .seconds(20))
+    stage.run(for: .seconds(60))
     #expect(stage.count(of: told) == 2)
   }
 

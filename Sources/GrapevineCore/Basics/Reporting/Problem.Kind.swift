@@ -37,7 +37,7 @@ extension Problem.Kind {
   package static var seed: Self { Self(rawValue: "seed") }
 
   // MARK: Settings
-  package static var keys: Self { Self(rawValue: "keys") }
+  package static var encryption: Self { Self(rawValue: "encryption") }
   package static var refused: Self { Self(rawValue: "refused") }
   package static var label: Self { Self(rawValue: "label") }
   package static var interval: Self { Self(rawValue: "interval") }
@@ -79,7 +79,7 @@ extension Problem.Kind {
     case .name: "give each process its own name"
     case .alone: "check the seeds' addresses, keys and label, and the firewall"
     case .seed: "correct the seed, or its DNS record"
-    case .keys: "give all nodes the same encryption keys and mode"
+    case .encryption: "give all nodes the same encryption keys and mode"
     case .refused: "give that host the same encryption keys and mode, or stop it"
     case .label: "give that host the same gossip.label (--label), or correct its seeds"
     case .interval: "give all nodes the same gossip.interval (--interval or --preset)"

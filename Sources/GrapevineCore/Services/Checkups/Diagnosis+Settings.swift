@@ -4,7 +4,7 @@ extension Diagnosis {
     let zones: [(name: String, zone: String)] = entries.compactMap { entry in
       entry.report.map { (entry.member.name, $0.zone) }
     }
-    return differences(.keys, "the encryption", \.encryption)
+    return differences(.encryption, "the encryption", \.encryption)
       + differences(.interval, "the interval") { $0.report.map { "\($0.intervalMilliseconds) ms" } }
       + differences(.transport, "the transport") {
         $0.report.map { $0.usesOnlyStreams ? "TCP only" : "UDP and TCP" }

@@ -38,7 +38,7 @@ package struct Diagnosis: Sendable {
   init(_ entries: [Entry], hasSeeds: Bool) {
     self.entries = entries
     findings = settingFindings + pathFindings + absences
-    let hasOddKeys = findings.contains { $0.problem.kind == .keys }
+    let hasOddKeys = findings.contains { $0.problem.kind == .encryption }
     findings += reportedFindings(hasOddKeys: hasOddKeys)
     removeSymptoms()
     if entries.allSatisfy({ $0.member.isSelf || $0.report == nil && !$0.isOld }) {
@@ -71,7 +71,9 @@ package struct Diagnosis: Sendable {
     let names = Set(others.flatMap(\.members)).sorted()
     guard names.count > 1 || hasSeeds && entries.count == 1 && names.isEmpty else { return }
     findings.removeAll { kinds.contains($0.problem.kind) }
-    guard !findings.contains(where: { [.alone, .keys].contains($0.problem.kind) }) else { return }
+    guard !findings.contains(where: { [.alone, .encryption].contains($0.problem.kind) }) else {
+      return
+    }
     let kind = kinds.first { kind in others.contains { $0.problem.kind == kind } }
     let (cause, part) =
       switch kind {
@@ -133,13 +135,15 @@ package struct Diagnosis: Sendable {
     var earliest: [String: Int] = [:]
     for finding in findings {
       // Different keys explain only a member that can't be reached at all.
-      guard let stage = finding.problem.kind == .keys ? 2 : stage(finding) else { continue }
+      guard let stage = finding.problem.kind == .encryption ? 2 : stage(finding) else { continue }
       for name in finding.members { earliest[name] = min(stage, earliest[name] ?? .max) }
     }
     findings.removeAll { finding in
       guard let stage = stage(finding) else { return false }
       let parties = finding.members + finding.witnesses
-      return parties.count <= 2 && parties.contains { earliest[$0] ?? .max < stage }
+      // A fault of a whole region has other causes than one of its members.
+      let isLocal = parties.count <= 2 || finding.problem.kind == .unreachable && parties.count == 3
+      return isLocal && parties.contains { earliest[$0] ?? .max < stage }
     }
   }
 
