@@ -42,7 +42,9 @@ extension SessionLine {
     }
     let live = members.count(where: \.isLive)
     self.init("members", "\(members.count) known, \(live) live", ["members": values])
-    details = AnswerText.members(try InProcessPage(node: node).get("/members", having: "members"))
+    details = AnswerText.members(
+      try InProcessPage(node: node).getWithReleases("/members", having: "members")
+    )
   }
 
   private static func fields(of member: Member) -> JSON {

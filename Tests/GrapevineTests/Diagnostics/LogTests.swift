@@ -97,7 +97,9 @@ import Testing
     #expect(!sink.has(.warning, "member is down", b.id))
   }
 
-  @Test func `Rejected plaintext packets are logged with exponential back-off`() async throws {
+  @Test func `Rejected plaintext packets are logged once with their sender, and listed`()
+    async throws
+  {
     let sink = Sink(.info)
     let sealed = try makeNode("a") {
       $0.logSink = sink
@@ -109,14 +111,10 @@ import Testing
     try await eventually("some are refused") {
       try #require(sealed.sealingMetrics).refusedPackets[.plain] >= 8
     }
-    try await eventually("it is told") {
-      sink.records.contains { $0.fields.last?.value == "8" }
-    }
+    try await eventually("it is listed") { sealed.problems.map(\.subject) == ["127.0.0.1"] }
     let told = sink.records.filter { $0.message == "refused a packet" }
     #expect(told.allSatisfy { $0.level == .warning && $0.fields.first?.value == "plain" })
-    // Once for each power of two.
-    let count = try #require(sealed.sealingMetrics).refusedPackets[.plain]
-    #expect(told.count <= Int.bitWidth - count.leadingZeroBitCount)
+    #expect(sink.records.filter { $0.level == .warning }.map(\.fields.last?.value) == ["127.0.0.1"])
     #expect(sink.records.first?.fields.last?.value == "require")
     #expect(plain.memberCount == 1)
   }
