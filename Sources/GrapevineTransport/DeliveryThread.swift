@@ -9,7 +9,7 @@ package final class DeliveryThread: DeliveryScheduler {
 
   private struct State {
     var ready: [Delivery] = []
-    /// The loop, while it is lent out and the standby thread doesn't run it.
+    /// The event loop, parked here while its thread calls watchers.
     var lent: LoopRunner?
     /// The loop's descriptors; nil once it has ended.
     var shared: EventLoop.Shared?

@@ -100,14 +100,14 @@ struct ValueList {
       items[$0.key] != nil || !missing.isEmpty && available[$0.key] != nil
     }
     let isReplaced = areReplaced(missing)
-    let isMost = missing.count { lost[$0.key] == nil } > items.count - missing.count
+    let areMostMissing = missing.count { lost[$0.key] == nil } > items.count - missing.count
     let isInDoubt = exchange(&hasNewExit, with: false) && !reachesMost
     for (key, item) in missing {
       let end: Instant =
         switch item.keptUntil {
         case _ where !isReplaced && (silent[key] != nil || lost[key] != nil): .never
         case let end?: min(end, now + Self.grace)
-        case nil: isMost || isInDoubt || available[key] != nil ? now + Self.grace : now
+        case nil: areMostMissing || isInDoubt || available[key] != nil ? now + Self.grace : now
         }
       if end > now { items[key]?.keptUntil = end } else { items[key] = nil }
     }

@@ -6,7 +6,7 @@ enum ServiceManager {
   static let variable: String = "NOTIFY_SOCKET"
 
   /// Whether this process is the main process of a service.
-  static var isInCharge: Bool {
+  static var isMainProcess: Bool {
     value(of: variable) != nil || value(of: "SYSTEMD_EXEC_PID") == "\(getpid())"
   }
 

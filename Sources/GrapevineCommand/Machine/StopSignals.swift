@@ -9,7 +9,7 @@ package struct StopSignals: Sendable {
 
   /// The requests to stop; a service has no terminal to lose, so there SIGHUP asks for a reload.
   private static let stops: [CInt] =
-    [SIGINT, SIGTERM] + (ServiceManager.isInCharge ? [] : [SIGHUP])
+    [SIGINT, SIGTERM] + (ServiceManager.isMainProcess ? [] : [SIGHUP])
   /// How soon after a signal another one is part of the same request.
   ///
   /// timeout(1) and sudo(8) signal both a process and its group.

@@ -167,8 +167,9 @@ extension StatusPush {
     let configuration = node.configuration
     guard count < configuration.pushLimit else { return false }
     // Any two of the three observers' marks are enough, so the third takes the place of a tree.
-    let spared = sections.isOneCheckedMark && configuration.observerCount > 2 ? 1 : 0
-    let treeCount = isFlooded(outlook, node) ? 1 : max(1, outlook.treeCount(node) - spared)
+    let omittedTreeCount = sections.isOneCheckedMark && configuration.observerCount > 2 ? 1 : 0
+    let treeCount =
+      isFlooded(outlook, node) ? 1 : max(1, outlook.treeCount(node) - omittedTreeCount)
     if sections.isRateLimited {
       // This node's refutation and its marks ignore the budget, because no other node has them.
       let cost = min(treeCount * configuration.pushFanout, membershipBudget.capacity)

@@ -249,8 +249,8 @@ struct Pulls: Sendable {
     // Finishing one member first keeps its values fresh, but the others must get their turn.
     let isOverdue = node.clock.since(sweep.movedAt) >= 2 * node.interval
     if !isOverdue, let plan = gaps.next(limit: limit, besides: plans, &node) { return plan }
-    let terms = Sweep.Terms(memberLimit: limit, pullLimit: window.pullLimit, neighbors: neighbors)
-    return sweep.next(terms, besides: plans, gaps, failures, &node)
+    let limits = Sweep.Limits(memberLimit: limit, pullLimit: window.pullLimit, neighbors: neighbors)
+    return sweep.next(limits, besides: plans, gaps, failures, &node)
       ?? (isOverdue ? gaps.next(limit: limit, besides: plans, &node) : nil)
   }
 }

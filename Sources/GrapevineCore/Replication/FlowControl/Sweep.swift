@@ -1,6 +1,6 @@
 /// Chooses what a detached node pulls next: it asks for all members in turn, a group at a time.
 struct Sweep: Sendable {
-  struct Terms {
+  struct Limits {
     /// The number of members that fit in a pull.
     let memberLimit: Int
     /// The number of pulls that may be unanswered.
@@ -43,7 +43,7 @@ struct Sweep: Sendable {
   }
 
   mutating func next(
-    _ terms: Terms,
+    _ limits: Limits,
     besides open: [Pulls.Plan],
     _ gaps: Gaps,
     _ failures: FailedPulls,
@@ -52,13 +52,13 @@ struct Sweep: Sendable {
     func isFree(_ peer: MemberKey) -> Bool {
       !open.contains { $0.peer == peer } && !resting.contains { $0.peer == peer }
     }
-    let peers = terms.neighbors.filter(isFree)
+    let peers = limits.neighbors.filter(isFree)
     guard !peers.isEmpty else { return nil }
     let (count, start) = (node.members.count, node.members.position(atOrAbove: cursor))
     // No member is in two open pulls. So many pulls need small groups, which pay only if most
     // answers are worth their requests.
     let isSparse = sparseAnswers.nonzeroBitCount > sparseAnswers.bitWidth / 3
-    let share = max(1, (count - 1) / (isSparse ? 2 : terms.pullLimit))
+    let share = max(1, (count - 1) / (isSparse ? 2 : limits.pullLimit))
     var keys: [MemberKey] = []
     for step in 0..<count {
       let key = node.members.key(at: (start + step) % count)
@@ -66,13 +66,13 @@ struct Sweep: Sendable {
         !open.contains(where: { $0.members.contains(key) })
       else { continue }
       keys.append(key)
-      if keys.count == min(groupSize, share, terms.memberLimit) { break }
+      if keys.count == min(groupSize, share, limits.memberLimit) { break }
     }
     guard let last = keys.last else { return nil }
     // An owner has the latest values. But if few members write, each of their links would carry the
     // same values to all others. Then it is mostly the nearest neighbor that asks the owner.
     let mayAskAny = !isSparse || node.random.chance(1, outOf: 32)
-    var owner = peers.first { keys.contains($0) && (mayAskAny || $0 == terms.neighbors[0]) }
+    var owner = peers.first { keys.contains($0) && (mayAskAny || $0 == limits.neighbors[0]) }
     if owner == nil, !isSparse, !node.prefersContacts {
       owner = keys.first { isFree($0) && failures.isResponsive($0, node.members) }
     }

@@ -15,7 +15,7 @@ package struct PathDelay: Sendable {
   private var minimum: (current: TimeAmount, previous: TimeAmount) = (.max, .max)
   private var periodEnd = Instant.zero
   private var latest: TimeAmount = .zero
-  /// The part of a round trip that varies without a queue, and until when that is known.
+  /// The estimated jitter, and when that estimate expires.
   private var jitter: (time: TimeAmount, endsAt: Instant) = (.zero, .zero)
 
   /// The period over which the minimum round trip is tracked.
