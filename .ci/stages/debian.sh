@@ -27,5 +27,8 @@ needs systemd-nspawn systemd-container
 needs lintian lintian
 once build_packages
 in_real_time
+! readelf --version-info .build-package/release/grapevine |
+  grep -E 'GLIBC_2\.(3[5-9]|[4-9][0-9])|GLIBCXX_3\.4\.[3-9][0-9]' ||
+  fail "the program needs newer libraries than those of RHEL 9"
 lintian --allow-root --fail-on error "$results"/1/*.deb
 bounded python3 -B Tests/Scenes/package.py "$system" "$results"
