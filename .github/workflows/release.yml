@@ -9,7 +9,10 @@ permissions:
 
 jobs:
   package:
+    # A failure on arm64 leaves out only its own packages.
+    continue-on-error: ${{ endsWith(matrix.runner, '-arm') }}
     strategy:
+      fail-fast: false
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
@@ -20,6 +23,7 @@ jobs:
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: apt-get update && apt-get install -y --no-install-recommends dpkg-dev
+      - run: swift test --quiet --disable-xctest
       - run: .ci/package dist
       - name: Check that the program has the tag's version
         run: ls dist/grapevine_"$GITHUB_REF_NAME"-1_*.deb
