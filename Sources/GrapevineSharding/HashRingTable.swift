@@ -4,30 +4,29 @@ import GrapevineHashing
 @usableFromInline
 struct HashRingTable: PlacementTable {
   let tokens: TokenTable
-  /// Each peer's name, and its number of tokens.
-  private let peers: [(name: String, count: Int)]
+  private let peers: [Roster.Entry]
+  /// The number of tokens of each peer.
+  private let counts: [Int]
 
-  private var peerCount: Int { peers.count }
+  private var peerCount: Int { counts.count }
 
   @usableFromInline
   init(_ roster: Roster, _ tokensPerNode: Int) {
-    let counts = Self.shares(ofWeights: roster.weights, tokensPerNode)
-    peers = counts.indices.map { (roster.entries[$0].name, counts[$0]) }
+    (peers, counts) = (roster.entries, Self.shares(ofWeights: roster.weights, tokensPerNode))
     tokens = Self.tokens(of: roster, counts: counts)
   }
 
   /// Hashes and sorts only the tokens of new peers, and of those whose weight has changed.
   @usableFromInline
   init(_ roster: Roster, _ tokensPerNode: Int, after previous: HashRingTable) {
-    let counts = Self.shares(ofWeights: roster.weights, tokensPerNode)
-    peers = counts.indices.map { (roster.entries[$0].name, counts[$0]) }
+    (peers, counts) = (roster.entries, Self.shares(ofWeights: roster.weights, tokensPerNode))
     var (newCounts, index) = (counts, 0)
     var newOwners: [UInt32?] = Array(repeating: nil, count: previous.peerCount)
     for (old, entry) in previous.peers.enumerated() {
       while index < counts.count, compareBytes(roster.entries[index].name, entry.name) < 0 {
         index += 1
       }
-      guard index < counts.count, counts[index] == entry.count,
+      guard index < counts.count, counts[index] == previous.counts[old],
         compareBytes(roster.entries[index].name, entry.name) == 0
       else { continue }
       (newOwners[old], newCounts[index]) = (UInt32(index), 0)

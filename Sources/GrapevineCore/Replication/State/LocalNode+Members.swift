@@ -93,10 +93,8 @@ extension LocalNode {
     guard members.liveCount < members.count, !Mutation.neverExpire.isEnabled else { return [] }
     let lifetime = TimeAmount(configuration.memberExpiry)
     var expired: [MemberKey] = []
-    for slot in members.departed {
-      let record = members[slot]
-      guard record.key != key, clock.since(record.departedAt) >= lifetime else { continue }
-      expired.append(record.key)
+    for slot in members.departed where members.absence(of: slot, now: clock) >= lifetime {
+      if slot != self.slot { expired.append(members.key(inSlot: slot)) }
     }
     for key in expired {
       guard let record = members.remove(key) else { continue }

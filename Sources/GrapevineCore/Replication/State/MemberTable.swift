@@ -168,6 +168,11 @@ extension MemberTable {
   /// The slots of the members that are down or have left, in key order.
   package var departed: [Int] { lists.departed.compactMap(slot(of:)) }
 
+  /// Returns the time since a departed member went down or left.
+  func absence(of slot: Int, now: Instant) -> TimeAmount {
+    store.read(slot, otherwise: .zero) { now.since($0.departedAt) }
+  }
+
   /// Returns the slots of up to 32 live members that sent a packet since `time`.
   ///
   /// The most recent sender comes last.
