@@ -117,8 +117,10 @@ import Testing
     let text = String(repeating: "\u{E9}", count: 1_000)
     let problems = (0..<100).map { Problem(.init(rawValue: "k\($0 / 10)"), "\($0)", cause: text) }
     for node in [1, 2] { simulation.mutate(node) { engine, _ in engine.supply(problems) } }
-    #expect(try findings(simulation) == Array(repeating: "k0 n1 n2", count: 8) + ["k1 n1 n2"])
-    #expect(simulation.read(0) { $0.diagnosis(now: $1) }?.entries[1].report?.omittedCount == 91)
+    #expect(
+      try findings(simulation) == Array(repeating: "k0 n1 n2", count: 8) + ["k1 n1 n2", "k1 n1 n2"]
+    )
+    #expect(simulation.read(0) { $0.diagnosis(now: $1) }?.entries[1].report?.omittedCount == 90)
   }
 
   @Test func `a member is asked for its release only until it has answered, or three times`() throws

@@ -59,7 +59,8 @@ import Testing
 
   @Test func `A node logs crashes, restarts, announced leaves and lost packets`() async throws {
     let sink = Sink(.info)
-    let a = try makeNode("a") { $0.logSink = sink }
+    // The warning takes four probes by stream, of which a busy machine can delay one.
+    let a = try makeNode("a") { ($0.logSink, $0.gossip.suspicionGrace) = (sink, 60) }
     let others = try ["b", "c"].map { try makeNode($0) }
     for other in others { try await other.join([a.address.description]) }
     try await eventually("all know all") { a.liveMemberCount == 3 }

@@ -28,7 +28,8 @@ import Testing
     _ = feed.drainChanges()
     for excess in 0...1 {
       let keys = (0..<size + ViewFeed.spareLimit + excess).map { "\($0)" }
-      #expect((keys + keys).count { feed.record($0, of: "a") } == 1)
+      // The second wake-up frees the obsolete changes.
+      #expect((keys + keys).count { feed.record($0, of: "a") } == 1 + excess)
       #expect((feed.drainChanges() == nil) == (excess > 0))
     }
   }
