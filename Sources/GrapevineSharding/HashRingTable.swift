@@ -4,7 +4,7 @@ import GrapevineHashing
 @usableFromInline
 struct HashRingTable: PlacementTable {
   let tokens: TokenTable
-  private let peers: [Roster.Entry]
+  private let roster: Roster
   /// The number of tokens of each peer.
   private let counts: [Int]
 
@@ -12,17 +12,17 @@ struct HashRingTable: PlacementTable {
 
   @usableFromInline
   init(_ roster: Roster, _ tokensPerNode: Int) {
-    (peers, counts) = (roster.entries, Self.shares(ofWeights: roster.weights, tokensPerNode))
+    (self.roster, counts) = (roster, Self.shares(ofWeights: roster.weights, tokensPerNode))
     tokens = Self.tokens(of: roster, counts: counts)
   }
 
   /// Hashes and sorts only the tokens of new peers, and of those whose weight has changed.
   @usableFromInline
   init(_ roster: Roster, _ tokensPerNode: Int, after previous: HashRingTable) {
-    (peers, counts) = (roster.entries, Self.shares(ofWeights: roster.weights, tokensPerNode))
+    (self.roster, counts) = (roster, Self.shares(ofWeights: roster.weights, tokensPerNode))
     var (newCounts, index) = (counts, 0)
     var newOwners: [UInt32?] = Array(repeating: nil, count: previous.peerCount)
-    for (old, entry) in previous.peers.enumerated() {
+    for (old, entry) in previous.roster.entries.enumerated() {
       while index < counts.count, compareBytes(roster.entries[index].name, entry.name) < 0 {
         index += 1
       }

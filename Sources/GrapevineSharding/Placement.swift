@@ -163,11 +163,8 @@ extension Placement {
     guard acrossZones, var spread = ZoneSpread(count: count, zones) else {
       return try owners(of: key, count: count, for: operation)
     }
-    // A copy of the table would retain each of its arrays.
-    func offer(_ peer: Int) -> Bool { spread.offer(peer, in: zones.peerZones[peer]) }
-    switch operation {
-    case .read: storage.readTable.forEachStableOwner(of: key.rawValue, offer)
-    case .readWrite: storage.writeTable.forEachStableOwner(of: key.rawValue, offer)
+    table(for: operation).forEachStableOwner(of: key.rawValue) {
+      spread.offer($0, in: zones.peerZones[$0])
     }
     return spread.owners(among: peers(for: operation))
   }
@@ -181,10 +178,10 @@ extension Placement {
     switch operation {
     case .read:
       guard !readers.isEmpty else { return }
-      storage.readTable.forEachOwner(of: key.rawValue) { body(readers[$0]) }
+      readTable.forEachOwner(of: key.rawValue) { body(readers[$0]) }
     case .readWrite:
       guard !writers.isEmpty else { return }
-      storage.writeTable.forEachOwner(of: key.rawValue) { body(writers[$0]) }
+      writeTable.forEachOwner(of: key.rawValue) { body(writers[$0]) }
     }
   }
 

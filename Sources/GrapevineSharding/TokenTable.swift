@@ -103,7 +103,7 @@ struct TokenTable: Sendable {
   ///
   /// - Complexity: O(1) if tokens are evenly distributed, O(log(tokens)) otherwise.
   func firstIndex(from key: UInt64) -> Int {
-    let bucket = Int(key >> shift)
+    let bucket = Int(key &>> shift)
     var lower = Int(directory[bucket])
     var upper = Int(directory[bucket + 1])
     while upper - lower > 8 {
