@@ -123,6 +123,8 @@ struct ValueFeed: Sendable {
 
   private func answers(_ member: Member) async -> Bool {
     guard let paths = try? await node.reachabilityInTurn(of: member.name) else { return false }
+    // A member that has restarted meanwhile was gone too.
+    guard paths.id == member.id else { return false }
     return paths.packets != nil || paths.stream != nil || !paths.reachedBy.isEmpty
   }
 
