@@ -131,7 +131,8 @@ import Testing
     #expect(stalls(at: 2, simulation) == [.packets] && stalls(at: 1, simulation).isEmpty)
     let details = details(at: 2, simulation)
     #expect(details.count { if case .behind = $0 { true } else { false } } == 1)
-    #expect(details.count { if case .losesLargePackets = $0 { true } else { false } } == 1)
+    // This one repeats every 20 s, which keeps its problem listed.
+    #expect(details.count { if case .losesLargePackets = $0 { true } else { false } } == 2)
     simulation.setLinks(of: 2, nil)
     try simulation.requireConvergence(within: .seconds(5))
     #expect(stalls(at: 2, simulation).isEmpty)
