@@ -167,7 +167,7 @@ let testSupport: [Target] = [
   ),
   .target(
     name: "FuzzTargets",
-    dependencies: ["GrapevineCore", "GrapevineHashing"],
+    dependencies: ["GrapevineCore", "GrapevineHashing", "GrapevineSimulation"],
     path: "Tests/Fuzz/Targets"
   ),
   .executableTarget(name: "fuzz", dependencies: ["FuzzTargets"], path: "Tests/Fuzz/Main"),

@@ -53,7 +53,7 @@ package final class CodecCheck: Check {
   private func verifyRoundTrip(_ packet: [UInt8], from node: Int) {
     let label = PacketHeader.hash(label: simulation.nodes[node].configuration.label)
     do throws(MalformedDatagram) {
-      let copy = try reencoded(packet, label: label)
+      let copy = try Reencoder(packet: packet, label: label).output
       if copy != packet { fail(node, "sent \(packet), which decodes and encodes to \(copy)") }
     } catch {
       fail(node, "sent \(packet), which is malformed: \(error)")
@@ -73,7 +73,7 @@ package final class CodecCheck: Check {
       corrupted[random.index(packet.count)] ^= 1 << UInt8(random.below(8))
     }
     let label = PacketHeader.hash(label: simulation.nodes[node].configuration.label)
-    let isMalformed = (try? reencoded(corrupted, label: label)) == nil
+    let isMalformed = (try? Reencoder(packet: corrupted, label: label)) == nil
     var engine = simulation.nodes[node].engine
     // Skip a packet whose sender is the receiver's own member key. Such a packet triggers a name
     // conflict check, even if it is malformed.

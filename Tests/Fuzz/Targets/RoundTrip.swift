@@ -1,72 +1,66 @@
 import GrapevineCore
+import GrapevineSimulation
 
 /// Checks that whatever the parsers accept is encoded back to the same bytes.
 enum RoundTrip {
   /// Parses a datagram as far as possible without an engine, and checks that it encodes back to the
   /// same bytes.
   static func check(datagram bytes: [UInt8], label: UInt32) throws(MalformedDatagram) {
-    let span = bytes.span
-    let header = try PacketHeader.read(span, label: label)
-    var again: [UInt8] = []
-    header.write(to: &again)
-    var reader = WireReader(PacketHeader.size..<bytes.count)
-    switch header.kind {
-    case .heartbeat: try Heartbeat.read(span, &reader).write(to: &again)
-    case .digest:
-      try DigestRange.validate(span, reader)
-      try copyDigest(span, &reader, to: &again)
-    case .delta:
-      try Delta.validate(span, reader)
-      again.append(try reader.byte(span))
-      try checkSections(span, &reader)
-    case .push:
-      let head = try PushHeader.read(span, &reader)
-      head.write(to: &again)
-      try PushHeader.validate(span, reader)
-      if ChannelSection.isPresent(span, reader) { _ = try ChannelSection.read(span, reader) }
-      _ = PushHeader.isRateLimited(span, reader)
-      try checkSections(span, &reader)
-    case .ping, .ack:
-      let ping = try Ping.read(span, &reader)
-      ping.writeHeader(to: &again)
-      if let section = ping.section { check(section, span) }
-    case .pingRequest: try PingRequest.read(span, &reader).write(to: &again)
-    case .request:
-      let (sequence, request) = try Inquiry.readRequest(span, &reader)
-      Inquiry.write(request, sequence, to: &again)
-    case .reply:
-      let (sequence, reply) = try Inquiry.readReply(span, &reader)
-      Inquiry.write(reply, sequence, to: &again)
-    }
-    demand(hasPrefix(bytes, again), "\(header.kind) is read and written as another")
-    demand(reader.isAtEnd, "\(header.kind) was not read to its end")
+    let copy = try Reencoder(packet: bytes, label: label)
+    demand(copy.reader.isAtEnd, "a datagram was not read to its end")
+    check(copy)
   }
 
   /// Checks a stream message in the same way as a datagram.
   static func check(message bytes: [UInt8], _ kind: FrameKind) throws(MalformedDatagram) {
     let span = bytes.span
-    var reader = WireReader(0..<bytes.count)
-    var again: [UInt8] = []
+    var copy = Reencoder(bytes)
     switch kind {
     case .hello:
-      try Hello.read(span, &reader).write(to: &again)
-      check(try Section.read(span, &reader), span)
-    case .digest:
-      try DigestRange.validate(span, reader)
-      try copyDigest(span, &reader, to: &again)
-    case .delta: try checkSections(span, &reader)
+      try Hello.read(span, &copy.reader).write(to: &copy.output)
+      try copy.copy(Section.read(span, &copy.reader))
+    case .digest: try copy.copyDigest()
+    case .delta: try copy.copySections()
     case .inquiry:
+      var reader = copy.reader
       if let (sequence, request) = try? Inquiry.readRequest(span, &reader) {
-        Inquiry.write(request, sequence, to: &again)
+        Inquiry.write(request, sequence, to: &copy.output)
       } else {
-        reader = WireReader(0..<bytes.count)
-        let (sequence, reply) = try Inquiry.readReply(span, &reader)
-        Inquiry.write(reply, sequence, to: &again)
+        let (sequence, reply) = try Inquiry.readReply(span, &copy.reader)
+        Inquiry.write(reply, sequence, to: &copy.output)
       }
-    case .channel: try ChannelRecord.read(span, reader).write(to: &again)
+    case .channel: try ChannelRecord.read(span, copy.reader).write(to: &copy.output)
     case .refusal, .done, .leaveAcknowledged: break
     }
-    demand(hasPrefix(bytes, again), "\(kind) is read and written as another")
+    check(copy)
+  }
+
+  private static func check(_ copy: Reencoder) {
+    let head = Array(copy.output.prefix(copy.firstSectionOffset ?? .max))
+    demand(hasPrefix(copy.source, head), "what was read is written in another way")
+    demand(!copy.hasWrongSize, "a digest entry has another size than it says")
+    for section in copy.sections { check(section, in: copy.source) }
+  }
+
+  /// Checks that a section has the same content after it is encoded and parsed again.
+  ///
+  /// The original bytes can't be compared, because fields come in any order and unknown ones are
+  /// skipped.
+  private static func check(_ section: Section, in bytes: [UInt8]) {
+    do throws(MalformedDatagram) {
+      var first = Reencoder(bytes)
+      try first.copy(section)
+      var second = Reencoder(first.output)
+      try second.copySections()
+      demand(second.sections.count == 1, "a section is longer than it was written")
+      let again = second.sections[0]
+      demand(again.key == section.key, "a section of another member")
+      demand(again.claim == section.claim, "another status")
+      demand(again.identity?.generation == section.identity?.generation, "another generation")
+      demand(second.output == first.output, "a section is written in another way again")
+    } catch {
+      demand(false, "what was written can't be read: \(error)")
+    }
   }
 
   /// Checks that a stream yields the same messages however its bytes are split into chunks.
@@ -113,26 +107,5 @@ enum RoundTrip {
       messages.error = error
     }
     return messages
-  }
-
-  private static func copyDigest(
-    _ bytes: Span<UInt8>,
-    _ reader: inout WireReader,
-    to output: inout [UInt8]
-  ) throws(MalformedDatagram) {
-    while !reader.isAtEnd {
-      let range = try DigestRange.read(bytes, &reader)
-      range.write(to: &output)
-      switch range.body {
-      case .fingerprint: break
-      case .entries(let count), .wanted(let count):
-        for _ in 0..<count {
-          let entry = try DigestEntry.read(bytes, &reader)
-          let start = output.count
-          entry.write(to: &output)
-          demand(output.count == start + entry.size, "an entry's size is not \(entry.size)")
-        }
-      }
-    }
   }
 }
