@@ -1,14 +1,14 @@
 /// Tracks this node's outstanding `send` and `ask` calls until each recipient responds or fails.
 struct Calls: Sendable {
   /// Identifies the calls that share a topic and a set of recipients.
-  struct Lane: Hashable {
+  struct Group: Hashable {
     let topic: NameKey
     /// The recipients, sorted by key.
     let recipients: [MemberKey]
   }
 
   private struct Call {
-    let lane: Lane
+    let group: Group
     let isNested: Bool
     /// The recipients that haven't responded, sorted by key.
     var waiting: [(key: MemberKey, id: MemberID)]
@@ -24,7 +24,7 @@ struct Calls: Sendable {
   }
 
   private var calls: [CallID: Call] = [:]
-  private var laneCounts: [Lane: Int] = [:]
+  private var groupCounts: [Group: Int] = [:]
   /// The deadline of each call, plus stale entries for calls that have ended.
   private var timeouts = Heap<Timeout>()
   /// When to check for calls whose recipients are down or have left.
@@ -40,30 +40,30 @@ struct Calls: Sendable {
   var count: Int { calls.count }
   var dueAt: Instant { min(checkAt, max(restsUntil, timeouts.min?.dueAt ?? .never)) }
 
-  /// Returns whether a lane may start another call.
+  /// Returns whether a group may start another call.
   ///
-  /// A lane may use at most half of the capacity that other lanes leave free, so a stuck lane can't
-  /// block the other lanes.
-  func hasCapacity(in lane: Lane, limit: Int) -> Bool {
-    count + laneCounts[lane, default: 0] < limit
+  /// A group may use at most half of the capacity that other groups leave free, so a stuck group
+  /// can't block the other groups.
+  func hasCapacity(in group: Group, limit: Int) -> Bool {
+    count + groupCounts[group, default: 0] < limit
   }
 
   mutating func begin(
     _ id: CallID,
     to members: [MemberID],
-    in lane: Lane,
+    in group: Group,
     isNested: Bool,
     deadline: Instant,
     _ node: inout LocalNode
   ) {
-    let recipients = lane.recipients
+    let recipients = group.recipients
     guard !recipients.isEmpty else { return }
     let waiting = members.indices.map { (key: recipients[$0], id: members[$0]) }
     if timeouts.count > 2 * count + 64 { timeouts.filter { [calls] in calls[$0.id] != nil } }
     timeouts.insert(Timeout(dueAt: deadline, id: id))
-    calls[id] = Call(lane: lane, isNested: isNested, waiting: waiting)
+    calls[id] = Call(group: group, isNested: isNested, waiting: waiting)
     if isNested { nestedCount += 1 }
-    laneCounts[lane, default: 0] += 1
+    groupCounts[group, default: 0] += 1
     if !recipients.allSatisfy(node.members.isLive) { checkAt = node.clock }
   }
 
@@ -71,18 +71,18 @@ struct Calls: Sendable {
     guard let call = calls.removeValue(forKey: id) else { return }
     if call.isNested { nestedCount -= 1 }
     func decrement(_ count: inout Int?) { count = count.flatMap { $0 > 1 ? $0 - 1 : nil } }
-    decrement(&laneCounts[call.lane])
+    decrement(&groupCounts[call.group])
   }
 
   mutating func releaseSpareCapacity() {
     calls.releaseSpareCapacity()
-    laneCounts.releaseSpareCapacity()
+    groupCounts.releaseSpareCapacity()
   }
 
   /// Keeps the recipients from handling a call that hasn't reached them yet.
   func withdraw(_ id: CallID, from channels: inout OutgoingChannels) {
     guard let call = calls[id] else { return }
-    for (key, _) in call.waiting { channels.withdraw(id, on: call.lane.topic, from: key) }
+    for (key, _) in call.waiting { channels.withdraw(id, on: call.group.topic, from: key) }
   }
 
   mutating func membersDidChange(at now: Instant) {
@@ -149,7 +149,7 @@ struct Calls: Sendable {
       guard let reason = state == .alive ? liveReason : state == .left ? .left : .down else {
         return true
       }
-      if state != .alive { channels.withdraw(id, on: call.lane.topic, from: key) }
+      if state != .alive { channels.withdraw(id, on: call.group.topic, from: key) }
       fail(id, .init(member, reason), &node)
       return false
     }

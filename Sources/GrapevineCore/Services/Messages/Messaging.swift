@@ -113,8 +113,8 @@ extension Messaging {
       keys.append(key)
     }
     if keys.count > 1 { keys = Set(keys).sorted() }
-    let lane = Calls.Lane(topic: NameKey(name: topic), recipients: keys)
-    guard isNested || calls.hasCapacity(in: lane, limit: node.configuration.messages.callLimit)
+    let group = Calls.Group(topic: NameKey(name: topic), recipients: keys)
+    guard isNested || calls.hasCapacity(in: group, limit: node.configuration.messages.callLimit)
     else {
       throw recordRefusal(.full(setting: "callLimit"))
     }
@@ -128,7 +128,7 @@ extension Messaging {
     try send(message, on: topic, to: keys, deadline: deadline, &node)
     courier.metrics.callsOut += keys.count
     let members = node.members.identities(of: keys)
-    calls.begin(message.call, to: members, in: lane, isNested: isNested, deadline: deadline, &node)
+    calls.begin(message.call, to: members, in: group, isNested: isNested, deadline: deadline, &node)
     return (message.call, members)
   }
 
