@@ -80,10 +80,9 @@ extension System {
     mayBlock: Bool
   ) throws(SystemError) -> Int {
     let raw = epoll.rawValue
+    guard let first = events.baseAddress else { return 0 }
     return Int(
-      try call("epoll_wait") {
-        epoll_wait(raw, events.baseAddress, CInt(events.count), mayBlock ? -1 : 0)
-      }
+      try call("epoll_wait") { epoll_wait(raw, first, CInt(events.count), mayBlock ? -1 : 0) }
     )
   }
 
