@@ -96,6 +96,7 @@ extension DatagramInbox {
   package func withDatagram<Result>(at index: Int, _ body: (Span<UInt8>) -> Result) -> Result {
     precondition(index < count)
     let slot = bytes + index * Self.slotStride
-    return body(Span(_unsafeStart: UnsafePointer(slot), count: Int(messages[index].length)))
+    let datagram = UnsafeBufferPointer(start: slot, count: Int(messages[index].length))
+    return body(datagram.span)
   }
 }

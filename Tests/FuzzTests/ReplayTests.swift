@@ -1,6 +1,7 @@
 import TestSupport
 import FoundationEssentials
 import FuzzTargets
+import Glibc
 import Testing
 
 /// Replays the fuzzer's corpus and every input that ever caused a crash.
@@ -17,29 +18,27 @@ struct ReplayTests {
     return names.filter { !$0.hasPrefix(".") }.sorted().map { "\(folder)/\($0)" }
   }
 
-  /// Replays all inputs in one child process.
-  ///
-  /// If that process crashes, each input is replayed in its own process to find the cause.
-  @Test(.slow, arguments: FuzzTarget.allCases)
-  func `no saved input crashes its fuzz target`(target: FuzzTarget) async {
-    let paths = Self.inputs("Corpus", target) + Self.inputs("Crashes", target)
-    guard await !Self.areHarmless(paths, target.rawValue) else { return }
-    for path in paths where await !Self.areHarmless([path], target.rawValue) {
-      Issue.record("swift run fuzz \(target.rawValue) \(path)")
-    }
+  /// The file in which the child of `process` notes the input that it replays.
+  private static func note(of process: pid_t) -> URL {
+    FileManager.default.temporaryDirectory.appending(path: "grapevine-replay-\(process)")
   }
 
-  /// Replays the inputs in a child process, and returns whether it exited successfully.
-  private static func areHarmless(_ paths: [String], _ name: String) async -> Bool {
-    let result = await #expect(processExitsWith: .success) {
-      [paths = paths as [String], name = name as String] in
-      let target = try #require(FuzzTarget(rawValue: name))
-      for path in paths {
+  @Test(.slow) func `no saved input crashes its fuzz target`() async throws {
+    let note = Self.note(of: getpid())
+    defer { try? FileManager.default.removeItem(at: note) }
+    let result = await #expect(processExitsWith: .success) { try ReplayTests.replayAll() }
+    let command = String(decoding: try Data(contentsOf: note), as: UTF8.self)
+    #expect(result != nil, "\(command)")
+  }
+
+  private static func replayAll() throws {
+    for target in FuzzTarget.allCases {
+      for path in inputs("Corpus", target) + inputs("Crashes", target) {
+        try Data("swift run fuzz \(target.rawValue) \(path)".utf8).write(to: note(of: getppid()))
         let bytes = try #require(FileManager.default.contents(atPath: path))
         target.run(Array(bytes))
       }
     }
-    return result != nil
   }
 
   @Test(arguments: FuzzTarget.allCases)

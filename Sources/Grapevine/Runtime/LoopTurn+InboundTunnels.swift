@@ -37,8 +37,8 @@ extension LoopTurn {
       case .wouldBlock: break
       case .ended: close(tunnel)
       case .bytes(let count):
-        guard let start = buffer.baseAddress else { return }
-        let bytes = Span(_unsafeStart: UnsafePointer(start), count: count)
+        let received = UnsafeBufferPointer(rebasing: buffer[..<count])
+        let bytes = received.span
         if !tunnel.isIdentified, let server = table.statusServer, HTTPRequest.looksLikeHTTP(bytes) {
           close(tunnel)
           server.enqueue((tunnel.connection, tunnel.source, Array(buffer[..<count])))

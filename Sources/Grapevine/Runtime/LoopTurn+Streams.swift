@@ -191,12 +191,9 @@ extension LoopTurn {
       case .ended:
         close(stream, stream.writeError.map { StreamClosure($0) } ?? .ended)
       case .bytes(let count):
-        guard stream.shutdown == .none || stream.seal.hasPendingFrames,
-          let start = buffer.baseAddress
-        else {
-          return
-        }
-        receive(Span(_unsafeStart: UnsafePointer(start), count: count), on: stream)
+        guard stream.shutdown == .none || stream.seal.hasPendingFrames else { return }
+        let received = UnsafeBufferPointer(rebasing: buffer[..<count])
+        receive(received.span, on: stream)
       }
     } catch {
       close(stream, StreamClosure(stream.writeError ?? error))

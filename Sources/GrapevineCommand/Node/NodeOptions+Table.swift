@@ -7,7 +7,8 @@ extension NodeOptions {
   private typealias Row = Option<NodeOptions>
 
   /// All options of `node`, in the order in which the help lists them.
-  static let table = [bindOption, joinOption] + sharedOptions + nodeOnlyOptions
+  static let table: [Option<NodeOptions>] =
+    [bindOption, joinOption] + sharedOptions + nodeOnlyOptions
 
   static let bindOption =
     Row(

@@ -1,5 +1,5 @@
 import TestSupport
-import Foundation
+import FoundationEssentials
 import Grapevine
 import Testing
 

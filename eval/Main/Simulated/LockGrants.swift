@@ -42,7 +42,7 @@ enum LockGrants {
       let counts = fields.map { field in reports.reduce(0) { $0 + $1[keyPath: field.count] } }
       for (field, count) in zip(fields, counts) { outcome.add(["\(kind)_\(field.name)": count]) }
       let settled = reports.map { $0.settledAfter.milliseconds / 1_000 }.sorted()
-      let times = [settled.isEmpty ? 0 : settled[settled.count / 2], settled.last ?? 0]
+      let times: [Double] = [settled.isEmpty ? 0 : settled[settled.count / 2], settled.last ?? 0]
       rows.append(
         [kind.rawValue] + counts.map { "\($0)" }
           + times.map { kind == .contended ? "" : NumberText.trimmed($0, 1) }

@@ -51,8 +51,9 @@ extension Endpoint: LosslessStringConvertible {
     guard isIPv6 else {
       return "\(low >> 24).\(low >> 16 & 255).\(low >> 8 & 255).\(low & 255)"
     }
-    let groups = (0..<8).map { group in
-      (group < 4 ? high >> (48 - 16 * group) : low >> (48 - 16 * (group - 4))) & 0xFFFF
+    let groups: [UInt64] = (0..<8).map { (group: Int) in
+      let shift: Int = 48 - 16 * (group % 4)
+      return (group < 4 ? high : low) >> shift & 0xFFFF
     }
     var longestZeroRun = 0..<0
     var start = 0

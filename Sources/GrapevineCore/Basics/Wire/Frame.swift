@@ -1,3 +1,5 @@
+import GrapevineHashing
+
 /// The type of a stream frame; the raw values are the wire codes.
 package enum FrameKind: UInt8, Sendable, CaseIterable {
   case hello = 1
@@ -160,9 +162,7 @@ package struct FrameAssembler: Sendable {
   private mutating func fillBuffer(to size: Int, _ bytes: Span<UInt8>, _ offset: inout Int) {
     let count = min(size - buffer.count, bytes.count - offset)
     guard count > 0 else { return }
-    buffer.append(addingCapacity: count) { output in
-      for index in offset..<(offset + count) { output.append(bytes[index]) }
-    }
+    buffer.append(offset..<offset + count, of: bytes)
     offset += count
   }
 }

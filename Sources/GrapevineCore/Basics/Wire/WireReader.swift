@@ -1,3 +1,5 @@
+import GrapevineHashing
+
 /// A bounds-checked cursor for decoding bytes from the network.
 ///
 /// The reader never allocates, and no input can make it trap. Reading past `end` throws.
@@ -136,7 +138,7 @@ package func isUTF8(_ bytes: Span<UInt8>, _ range: Range<Int>) -> Bool {
 
 /// Copies the bytes in `range` into an array.
 package func copy(_ bytes: Span<UInt8>, _ range: Range<Int>) -> [UInt8] {
-  [UInt8](capacity: range.count) { output in
-    for index in range { output.append(bytes[index]) }
-  }
+  var copy: [UInt8] = []
+  copy.append(range, of: bytes)
+  return copy
 }

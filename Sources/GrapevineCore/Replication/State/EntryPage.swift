@@ -1,3 +1,5 @@
+import GrapevineHashing
+
 /// Stores consecutive entries of an ``EntryLog`` in one allocation, in ascending version order.
 ///
 /// Entries are stored in wire format, with versions relative to the page's `base`. The bytes are
@@ -186,10 +188,7 @@ extension EntryPage {
   /// Appends a copy of the entry that `header` locates in `source`.
   mutating func append(_ header: EntryHeader, _ source: Span<UInt8>) {
     beginEntry(header)
-    let content = header.content
-    bytes.append(addingCapacity: content.count) { output in
-      for index in content { output.append(source[index]) }
-    }
+    bytes.append(header.content, of: source)
   }
 
   /// Appends a copy of an entry.

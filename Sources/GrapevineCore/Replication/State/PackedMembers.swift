@@ -74,10 +74,8 @@ extension PackedMembers {
       endpoint.scope == 0
     else { return nil }
     ensureCapacity(for: name.count + Self.overhead)
-    bytes.append(addingCapacity: 1 + name.count) { output in
-      output.append(length)
-      for index in name.indices { output.append(name[index]) }
-    }
+    bytes.append(length)
+    bytes.append(name.indices, of: name)
     bytes.appendVarint(id.generation)
     Section.write(endpoint, to: &bytes)
     return offset

@@ -1,5 +1,5 @@
 import TestSupport
-import Foundation
+import FoundationEssentials
 import Grapevine
 import GrapevineEncryption
 import Testing
@@ -263,7 +263,7 @@ extension PeerReport {
   /// Returns a copy of this report for a member with another name.
   fileprivate func renamed(_ name: String) throws -> PeerReport {
     let text = String(decoding: try JSONEncoder().encode(self), as: UTF8.self)
-      .replacingOccurrences(of: "\"\(id.name)\"", with: "\"\(name)\"")
+      .replacing("\"\(id.name)\"", with: "\"\(name)\"")
     return try JSONDecoder().decode(PeerReport.self, from: Data(text.utf8))
   }
 }
