@@ -77,12 +77,12 @@ in_own_network() {
   unshare "${users[@]}" --net sh -c 'ip link set lo up && exec "$@"' sh "$@"
 }
 
-# Runs `swift build` with these arguments. Only warnings and errors are printed.
-#
 # The compiler is faster if malloc uses huge pages, and caches more for each thread.
+fast_malloc=GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=4096
+
+# Runs `swift build` with these arguments. Only warnings and errors are printed.
 built() {
-  GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=4096 \
-    bounded swift build "$@" 2>&1 | without_progress | tee "$results/built"
+  bounded env "$fast_malloc" swift build "$@" 2>&1 | without_progress | tee "$results/built"
 }
 
 # Runs a command that runs tests; it also fails if it finds no test.

@@ -8,7 +8,7 @@ swift format lint --strict --recursive --parallel Sources Tests eval Package.swi
   docs/cart-service/{Package.swift,Sources,Tests}
 needs shellcheck shellcheck
 shellcheck --shell=bash --severity=warning --external-sources \
-  .ci/{run,commands,snippets,package,tag} .ci/stages/*.sh Tests/Scenes/{,support/}*.sh \
+  .ci/{run,commands,snippets,package,platforms,tag} .ci/stages/*.sh Tests/Scenes/{,support/}*.sh \
   docs/examples/*.sh
 # These share their variables with the scripts that read them.
 shellcheck --shell=bash --severity=warning --external-sources --exclude=SC2034,SC2154 .ci/lib/*.sh
