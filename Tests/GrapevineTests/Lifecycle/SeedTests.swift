@@ -58,6 +58,26 @@ import Testing
     #expect(records.dropFirst().allSatisfy { $0.level == .debug })
   }
 
+  @Test func `A faulty seed is a problem until it resolves or is dropped`() async throws {
+    let (server, peer) = (NameServer(), try makeNode("peer"))
+    let address = peer.address.description
+    let addresses = Locked([address, "late.test", "typo.test", "not an address"])
+    let loop = try server.makeLoop()
+    let node = try makeNode("node") {
+      $0.loop = loop
+      $0.seeds = { addresses.withLock { $0 } }
+      $0.seedInterval = .milliseconds(50)
+    }
+    func faulty() -> Set<String> { Set(node.problems.filter { $0.kind == .seed }.map(\.subject)) }
+    try await eventually("all are listed") {
+      faulty() == ["late.test", "typo.test", "not an address"]
+    }
+    server.set("late.test", peer)
+    try await eventually("one resolves") { faulty() == ["typo.test", "not an address"] }
+    addresses.withLock { $0 = [address] }
+    try await eventually("the others are dropped") { faulty().isEmpty }
+  }
+
   @Test func `A node without peers keeps calling its seed closure`() async throws {
     let addresses = Locked<[String]>([])
     let askedCount = Locked(0)

@@ -31,8 +31,10 @@ final class ProblemBoard: Sendable {
     }
   }
 
-  func end(_ key: ProblemList.Key) {
-    state.withLock { $0.list.end(now: MonotonicClock.now()) { other, _ in other == key } }
+  func end(_ key: ProblemList.Key) { end { $0 == key } }
+
+  func end(where isOver: (ProblemList.Key) -> Bool) {
+    state.withLock { $0.list.end(now: MonotonicClock.now()) { key, _ in isOver(key) } }
   }
 
   /// Ends the problems that the engine no longer shows, and returns all that have ended.

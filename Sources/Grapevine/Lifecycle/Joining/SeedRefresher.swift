@@ -271,13 +271,15 @@ extension SeedRefresher {
 
   private func contactUnknown(reportingTo contact: FirstContact?) {
     defer { contact?.endAttempt() }
-    let addresses = gatherAddresses()
+    var faulty: Set<String> = []
+    let addresses = gatherAddresses(faulty: &faulty)
     // Contact literal addresses first, so that slow name resolution doesn't delay them.
     contactUnknown(among: addresses.literal, contact)
     let resolution = Resolution(
       provided: addresses.provided,
-      endpoints: endpoints(of: addresses.all)
+      endpoints: endpoints(of: addresses.all, faulty: &faulty)
     )
+    log.problems.end { $0.kind == .seed && !faulty.contains($0.subject) }
     guard let (runtime, _) = state.withLock({ $0.node }) else { return }
     let stale = state.withLock { $0.apply(resolution) }
     if !stale.isEmpty { runtime.withEngine { engine, now in engine.removeSeeds(stale, now: now) } }
@@ -332,7 +334,7 @@ extension SeedRefresher {
   }
 
   /// Calls the `seeds` closure, which may block, and adds the configured addresses and host names.
-  private func gatherAddresses() -> Addresses {
+  private func gatherAddresses(faulty: inout Set<String>) -> Addresses {
     let texts = seeds?() ?? []
     let (node, known) = state.withLock { ($0.node, $0.configured.union($0.hostNames)) }
     guard let port = node?.runtime.boundEndpoint.port else {
@@ -343,9 +345,10 @@ extension SeedRefresher {
       do throws(AddressProblem) {
         try provided.insert(PeerAddress.parse(text, defaultPort: port))
       } catch {
+        faulty.insert(text)
         log.report(
           .init(.seed, text),
-          .recurring,
+          .stuck,
           .warning,
           "a seed is not an address",
           ["seed": text, "reason": error.description]
@@ -356,7 +359,10 @@ extension SeedRefresher {
   }
 
   /// Resolves all host names concurrently, and blocks until all lookups have finished.
-  private func endpoints(of addresses: Set<PeerAddress>) -> [PeerAddress: Set<Endpoint>] {
+  private func endpoints(
+    of addresses: Set<PeerAddress>,
+    faulty: inout Set<String>
+  ) -> [PeerAddress: Set<Endpoint>] {
     var endpoints: [PeerAddress: Set<Endpoint>] = [:]
     var nameCount = 0
     let answers = Locked<[(PeerAddress, Resolver.Answer)]>([])
@@ -376,7 +382,14 @@ extension SeedRefresher {
       switch answer {
       case .success(let found): endpoints[name] = Set(found)
       case .failure(let error):
-        log.write(isRepeated ? .debug : .warning, "a name does not resolve", ["reason": "\(error)"])
+        faulty.insert(error.host)
+        log.report(
+          .init(.seed, error.host),
+          .lasting,
+          isRepeated ? .debug : .warning,
+          "a name does not resolve",
+          ["reason": "\(error)"]
+        )
       }
     }
     return endpoints
