@@ -21,6 +21,7 @@ scenes = {}
 
 def scene(function):
     scenes[function.__name__] = function
+    return function
 
 
 @scene
@@ -125,8 +126,7 @@ def large_values(cluster):
 
 
 @scene
-def many_roots(cluster):
-    cluster.trust("/etc/ssl/certs/ca-certificates.crt")
+def memory(cluster):
     sizes = []
     for count in [2, 6]:
         first = cluster.form(count)[0]
@@ -134,8 +134,14 @@ def many_roots(cluster):
         time.sleep(3)
         sizes.append(first.kibibytes())
     cost = (sizes[1] - sizes[0]) // 4
-    print(f"  {cost} KiB for each member")
-    assert cost < 3072, "the manual warns of about 2 MiB"
+    print(f"  {sizes[0]} KiB among two, and {cost} KiB for each further member")
+    assert cost < 3072, "a member takes over 3 MiB"
+
+
+@scene
+def many_roots(cluster):
+    cluster.trust("/etc/ssl/certs/ca-certificates.crt")
+    memory(cluster)
 
 
 @scene
