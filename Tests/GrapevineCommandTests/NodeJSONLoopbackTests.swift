@@ -28,6 +28,7 @@ import Testing
     let packetsIn: Int?
     let drops: [String: Int]?
     let error: String?
+    let message: String?
     let commands: [String]?
     let signal: String?
     let asked: [String]?
@@ -56,9 +57,11 @@ import Testing
   private func told(by node: NodeTerminal) throws -> [Told] {
     let text = node.output
     #expect(text.hasSuffix("\n"))
-    return try text.split(separator: "\n").map {
+    let lines = try text.split(separator: "\n").map {
       try JSONDecoder().decode(Told.self, from: Data($0.utf8))
     }
+    // A busy machine can hold up the node at any time, and the node rightly says so.
+    return lines.filter { $0.message != "the process did not run for a while" }
   }
 
   private func start(_ more: String...) throws -> NodeTerminal {
@@ -106,7 +109,7 @@ import Testing
       "started", "joined", "members", "show", "metrics", "help", "error", "deleted", "left",
       "stopping", "gone",
     ]
-    #expect(events == all)
+    #expect(events == all, "\(one.output)")
     let members = try #require(first.last { $0.event == "members" }?.members)
     #expect(members.map(\.name) == ["web-1", "web-2"])
     #expect(members.map(\.`self`) == [true, false])
