@@ -18,11 +18,8 @@ extension Engine {
   package mutating func streamOpened(_ id: StreamID, from port: UInt16 = 0, now: Instant) {
     tick(now)
     guard let session = node.streams.find(id), session.phase == .connecting else { return }
-    // Without acks, nothing else shows that a probe needs more time for its two round trips.
-    if session.owner == .probe, !node.configuration.sendsOverConnections,
-      case let elapsed = node.clock.since(session.progressAt), 3 * elapsed > node.responseTimeout
-    {
-      node.pingTimes.record(elapsed, now: node.clock)
+    if session.owner == .probe {
+      detector.recordConnection(id, after: node.clock.since(session.progressAt), &node)
     }
     var payload = makeHello(session.purpose)
     if session.purpose == .liveness { payload.appendFixed(UInt64(port), size: 2) }

@@ -45,6 +45,17 @@ import Testing
     #expect(watch.downs.map(\.node).sorted() == Array(0..<9))
   }
 
+  @Test(.slow, arguments: 1...4 as ClosedRange<UInt64>)
+  func `under heavy loss, all nodes know of a dead host soon after the first`(seed: UInt64) throws {
+    let (simulation, watch) = try Simulation.settled(32, seed: seed, loss: .percent(25))
+    try simulation.run(for: .seconds(30))
+    simulation.crash(31, .host)
+    try simulation.run(for: .seconds(10))
+    let times = watch.downs.map(\.time).sorted()
+    try #require(times.count == 31)
+    #expect(times[30] < times[0] + .milliseconds(500))
+  }
+
   @Test(.slow) func `a crashed member expires even while new members keep joining`() throws {
     let (simulation, watch) = try Simulation.settled(Scale.pick(12, full: 64), seed: 1_02)
     let id = simulation.engine(at: 5).localID

@@ -242,6 +242,16 @@ extension FailureDetector {
     timedPing.send(to: slot, &node)
   }
 
+  /// Gives probes more time if one has no ack, and its stream connects too slowly for an answer.
+  ///
+  /// After an ack, a slow connection only shows that TCP has repeated a lost packet.
+  func recordConnection(_ stream: StreamID, after elapsed: TimeAmount, _ node: inout LocalNode) {
+    guard !node.configuration.sendsOverConnections, 3 * elapsed > node.responseTimeout,
+      observations.contains(where: { $0.probe?.stream == stream })
+    else { return }
+    node.pingTimes.record(elapsed, now: node.clock)
+  }
+
   /// Handles a probe answer that arrived over a stream, and returns whether to sync with the member
   /// over a stream too.
   ///
