@@ -110,6 +110,7 @@ import Testing
       try simulation.run(for: .seconds(seconds))
       #expect(try findings(simulation, at: 3) == ["alone n3"])
     }
+    #expect((0..<4).filter { simulation.engine(at: $0).hasLostItsCluster } == [3])
   }
 
   @Test func `equal problems are merged, and a long report is cut and counted`() throws {

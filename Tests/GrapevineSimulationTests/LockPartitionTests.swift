@@ -131,6 +131,25 @@ private struct Ring {
     #expect(ring.holders == (goesOn ? [0] : []))
   }
 
+  @Test func `a minority is a problem beyond its wait, until a member joins that is no visitor`()
+    throws
+  {
+    let ring = try Ring([nil, nil, nil])
+    for node in 1...2 { ring.simulation.crash(node) }
+    try ring.claim(at: 0, for: 120)
+    #expect(ring.holders == [0])
+    for isVisitor in [true, false] {
+      let node = ring.simulation.add(name: "new-\(isVisitor)")
+      if isVisitor { ring.simulation.mutate(node) { $0.becomeVisitor(now: $1) } }
+      ring.simulation.join(node, to: 0)
+      let lasts = try (0..<200).allSatisfy { _ in
+        try ring.run(0.000_5)
+        return ring.simulation.read(0) { $0.stillShows(.detail(.minority(.timedOut)), now: $1) }
+      }
+      #expect(lasts == isVisitor)
+    }
+  }
+
   @Test func `visitors that come and go during a cut replace no lost member`() throws {
     let ring = try Ring([nil, nil, nil]) { $1.stopsInMinority = true }
     try ring.claim(at: 0)

@@ -47,6 +47,22 @@ extension Engine {
     }
   }
 
+  /// Returns whether so many other members are live; a visitor, such as the doctor, doesn't count.
+  package func hasPeers(atLeast count: Int) -> Bool {
+    var missing = count
+    for slot in 0..<memberCount where slot != node.slot && node.members.isLive(slot) {
+      if !node.isVisitor(slot) { missing -= 1 }
+      if missing <= 0 { break }
+    }
+    return missing <= 0
+  }
+
+  /// Whether the node has seeds but no peers, and members have expired while they were down.
+  package var hasLostItsCluster: Bool {
+    node.phase == .active && node.tombstones.lost.count > 0 && !heartbeats.seeds.isEmpty
+      && !hasPeers(atLeast: 1)
+  }
+
   /// Returns whether the condition that an event has announced still holds.
   package func stillShows(_ event: EngineEvent, now: Instant) -> Bool {
     func record(_ id: MemberID) -> MemberRecord? {
@@ -70,6 +86,8 @@ extension Engine {
         ?? node.members.hasReportedLimit
     case .detail(.behind(let stall)):
       replication.stalls(node).contains { $0.member == stall.member }
+    case .detail(.minority(.timedOut)):
+      !hasPeers(atLeast: (locks.minority.formerMemberCount - 1) / 2)
     case .detail(.minority): waitsInMinority(now: now)
     case .detail(.majority(let status)): current(status)?.state == .missing
     case .detail(.majorityMistake(let mistake, let status)):

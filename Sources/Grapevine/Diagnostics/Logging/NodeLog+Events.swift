@@ -203,10 +203,15 @@ extension NodeLog {
       )
     case .regainedContact: append(.info, "enough members answer again", [:])
     case .timedOut:
-      append(
+      begin(
+        .init(.minority),
+        .detail(.minority(change)),
         .warning,
         "most members still don't answer: this node takes locks without them",
-        ["risk": "if they still run, this node is not the only leader or holder"]
+        [
+          "risk": "if they still run, this node is not the only leader or holder",
+          "fix": "restore the network or those members, or restart this node if they are gone",
+        ]
       )
     }
   }

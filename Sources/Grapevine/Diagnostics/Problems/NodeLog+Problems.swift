@@ -39,13 +39,18 @@ extension NodeLog {
 
   /// Reports that no seed answers, until the node has a peer.
   func reportAlone(_ failures: [AddressFailure], logs: Bool = true) {
-    report(
+    recordAlone(addresses: failures.map(\.description), logs: logs)
+    wake()
+  }
+
+  private func recordAlone(addresses: [String], logs: Bool = true) {
+    record(
       .init(.alone),
       .lasting,
       logs ? .warning : .debug,
       "no other node answers: this node is alone and keeps trying",
-      ["addresses": failures.map(\.description).joined(separator: "; ")]
-    ) { engine, _ in engine.livePeerCount == 0 || engine.searchObstacle != nil }
+      ["addresses": addresses.joined(separator: "; ")]
+    ) { engine, _ in !engine.hasPeers(atLeast: 1) || engine.searchObstacle != nil }
   }
 
   /// Lists and logs a host whose packet or stream was refused, without waking the sink.
@@ -99,6 +104,8 @@ extension NodeLog {
       default: append(.warning, "a member's zone is missing or misspelled", fields)
       }
     }
+    let isNewlyAlone = engine.hasLostItsCluster && !problems.current.contains { $0.kind == .alone }
+    if isNewlyAlone { recordAlone(addresses: engine.seedEndpoints.map(\.description)) }
     let ended = problems.review(&engine, suspected: suspected, now: now)
     for problem in ended {
       append(
@@ -110,6 +117,6 @@ extension NodeLog {
         ]
       )
     }
-    return !strangers.isEmpty || !suspected.isEmpty || !ended.isEmpty
+    return !strangers.isEmpty || !suspected.isEmpty || isNewlyAlone || !ended.isEmpty
   }
 }

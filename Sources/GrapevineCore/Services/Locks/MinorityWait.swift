@@ -53,6 +53,8 @@ package struct MinorityWait: Sendable {
   private var lastPings: (remaining: Int, dueAt: Instant)?
   /// Whether any claim is being held back.
   var hasClaims: Bool = false
+  /// The number of members in the last roll call that timed out.
+  private(set) var formerMemberCount: Int = 0
 
   init(_ configuration: GossipConfiguration) {
     isEndless = configuration.stopsInMinority
@@ -181,7 +183,7 @@ extension MinorityWait {
       return call.overdueAt == nil ? .regainedContact : nil
     }
     if now >= doubtEndsAt {
-      (rollCall, countsFrom) = (nil, now)
+      (rollCall, countsFrom, formerMemberCount) = (nil, now, members)
       return .timedOut
     }
     guard call.overdueAt ?? .never <= now else { return nil }
