@@ -10,6 +10,8 @@ extension Engine {
     queries.checkups.runningNumber == number
   }
 
+  package var lastCheckup: SequenceNumber? { queries.checkups.lastComplete?.number }
+
   /// Returns the result of the last complete checkup.
   ///
   /// - Complexity: O(members × log members), so call it on a copy of the engine.

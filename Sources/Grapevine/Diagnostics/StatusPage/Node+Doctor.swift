@@ -10,12 +10,13 @@ extension Node {
     let (engine, now) = runtime.copyEngine()
     let isRunning = number.map(engine.isRunning) == true
     let diagnosis = isRunning ? nil : engine.diagnosis(now: now)
-    guard let number, isRunning || diagnosis != nil else {
+    // Another client's later checkup may have replaced the result.
+    guard let number, let shown = isRunning ? number : engine.lastCheckup else {
       return .error(.badRequest, "there is no checkup “\(text ?? "")”: /doctor starts one")
     }
     return .json { json in
       json.add("node", name)
-      json.add("checkup", number)
+      json.add("checkup", shown)
       json.add("complete", !isRunning)
       diagnosis?.write(to: &json)
     }
