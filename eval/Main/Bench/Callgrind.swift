@@ -14,6 +14,9 @@ struct Callgrind: ~Copyable {
   private let folder: TemporaryFolder
   private var program: String { "\(folder.path)/eval" }
 
+  /// Keeps `memcpy` from using `rep movsb`, which valgrind counts once for each byte.
+  private static let copying: String = "GLIBC_TUNABLES=glibc.cpu.x86_rep_movsb_threshold=0x7fffffff"
+
   /// Prepares a copy of this executable to run under the valgrind at the given path.
   init(valgrind: String) throws {
     let folder = try TemporaryFolder()
@@ -50,7 +53,7 @@ struct Callgrind: ~Copyable {
     let tool = [valgrind, "--tool=callgrind", "--callgrind-out-file=\(outputPath(operations))"]
     let command = [program, "bench", "--only=\(benchmark.name)", "--operations=\(operations)"]
     // Use a minimal environment and a fixed hash seed, so that the counts are reproducible.
-    let environment = ChildProgram.environment() + ["SWIFT_DETERMINISTIC_HASHING=1"]
+    let environment = ChildProgram.environment() + ["SWIFT_DETERMINISTIC_HASHING=1", Self.copying]
     return try ChildProgram(tool + command, environment: environment)
   }
 
