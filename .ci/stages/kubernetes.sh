@@ -40,5 +40,6 @@ if [[ -z ${KUBECTL:-} ]]; then
 fi
 load web .build-static/release/Pod
 load cron "$grapevine_program"
-patience=$((600 + 300 * ${ROUNDS:=2})) \
+: "${ROUNDS:=2}"
+patience=$((600 + 300 * ROUNDS)) \
   bounded python3 -B Tests/Scenes/manifests.py "$ROUNDS" "$results" $KUBECTL
