@@ -47,8 +47,10 @@ try await withNode(
     for user in 0... {
       try await Task.sleep(for: .milliseconds(50))
       guard node.statusPageResponse(for: "/ready").status == 200 else { continue }
+      // SIGTERM cancels this loop, but a request that has begun must finish.
+      let request = Task { try await node.ask(greetings, "hello", key: "user-\(user)") }
       do {
-        say("answered: \(try await node.ask(greetings, "hello", key: "user-\(user)"))")
+        say("answered: \(try await request.value)")
       } catch {
         say("failed: \(error)")
       }
