@@ -12,6 +12,8 @@ package struct LinkEvidence: Sendable {
   }
 
   private var paths: [Neighbor] = []
+  /// When the latest ping left whose ack has met no queue.
+  private var freeAt: Instant = .zero
   private var loadedUntil: Instant = .zero
   /// Since when most neighbors' acks have waited in a queue, and how often that has overflowed.
   private var standingQueue: (start: Instant, overflowCount: Int)?
@@ -56,7 +58,10 @@ package struct LinkEvidence: Sendable {
     // Jitter can double a short round trip, and add half to a long one.
     let base = time - delay
     let isDraining = delay < exchange(&paths[index].delay, with: delay).eighth * 7
-    paths[index].hasQueue = delay >= min(RoundTrip.noise + base, max(Self.longDelay, base.half))
+    let isLate = delay >= min(RoundTrip.noise + base, max(Self.longDelay, base.half))
+    if !isLate { freeAt = max(freeAt, sentAt) }
+    // No packet overtakes another in a queue, so an overtaken ack has waited somewhere else.
+    paths[index].hasQueue = isLate && sentAt >= freeAt
     roundTrip = paths.compactMap(\.roundTrip.peak).sorted().suffix(2).first
     let count = paths.count(where: \.hasQueue)
     if !isLoaded(at: now), 2 * count <= paths.count {

@@ -11,6 +11,8 @@ struct LinkEvidenceTests {
     init(base: UInt64) {
       evidence.neighbors = (0..<3).map { MemberKey(rawValue: $0) }
       _ = isFull(afterAcks: 3) { _ in base }
+      // These pings must not pass for later ones that have overtaken others.
+      now = now.advanced(by: .seconds(1))
     }
 
     /// Records acks whose round trips are given in milliseconds, by the number of the ack.
@@ -30,6 +32,12 @@ struct LinkEvidenceTests {
     var link = Link(base: 2)
     let isFull = link.isFull(afterAcks: 100, isLossy: true) { $0 % 3 == 0 ? 950 : 2 }
     #expect(!isFull && !link.isLoaded && link.evidence.roundTrip == .milliseconds(2))
+  }
+
+  @Test func `most neighbors may be slow if another one's acks overtake theirs`() {
+    var link = Link(base: 2)
+    let isFull = link.isFull(afterAcks: 100, isLossy: true) { $0 % 3 == 0 ? 2 : 950 }
+    #expect(!isFull && !link.isLoaded)
   }
 
   @Test func `jitter and loss on a long path leave the link free`() {
