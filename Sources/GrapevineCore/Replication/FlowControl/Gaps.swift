@@ -84,8 +84,7 @@ package struct Gaps: Sendable {
   }
 
   /// Returns a pull for the due gaps of one source; no peer and no member is in two pulls at once.
-  mutating func next(limit: Int, besides open: [Pulls.Plan], _ node: inout LocalNode) -> Pulls.Plan?
-  {
+  mutating func next(limit: Int, besides open: [Pulls.Plan], _ node: LocalNode) -> Pulls.Plan? {
     gaps.removeAll { gap in
       gap.sign.dueAt <= node.clock
         && (!node.members.contains(gap.sign.source)
@@ -102,12 +101,7 @@ package struct Gaps: Sendable {
     if due.contains(where: \.isAnywhere) { pausedUntil = node.clock.advanced(by: Collector.delay) }
     // A parcel takes many pulls, which must not hold up the other gaps.
     let ready = due.lazy.filter { isFree($0.sign.source) }
-    guard let first = ready.first(where: { !$0.wantsParcel }) ?? ready.first else {
-      let keys = due.filter(\.isAnywhere).prefix(limit).map(\.key)
-      guard !keys.isEmpty, let slot = node.randomNearMember() else { return nil }
-      let peer = node.members.key(inSlot: slot)
-      return isFree(peer) ? Pulls.Plan(peer: peer, members: keys, isPaced: true) : nil
-    }
+    guard let first = ready.first(where: { !$0.wantsParcel }) ?? ready.first else { return nil }
     let source = first.sign.source
     let chosen = due.lazy.filter {
       !$0.wantsParcel && ($0.sign.source == source || $0.isAnywhere && first.isAnywhere)

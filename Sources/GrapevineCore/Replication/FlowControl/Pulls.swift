@@ -248,9 +248,9 @@ struct Pulls: Sendable {
     let plans = open.map(\.plan)
     // Finishing one member first keeps its values fresh, but the others must get their turn.
     let isOverdue = node.clock.since(sweep.movedAt) >= 2 * node.interval
-    if !isOverdue, let plan = gaps.next(limit: limit, besides: plans, &node) { return plan }
+    if !isOverdue, let plan = gaps.next(limit: limit, besides: plans, node) { return plan }
     let limits = Sweep.Limits(memberLimit: limit, pullLimit: window.pullLimit, neighbors: neighbors)
     return sweep.next(limits, besides: plans, gaps, failures, &node)
-      ?? (isOverdue ? gaps.next(limit: limit, besides: plans, &node) : nil)
+      ?? (isOverdue ? gaps.next(limit: limit, besides: plans, node) : nil)
   }
 }
