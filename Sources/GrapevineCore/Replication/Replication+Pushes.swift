@@ -71,7 +71,7 @@ extension Replication {
     case .turn, .piece, .hints, .isolation, nil: break
     }
     if isShared, section.key == node.key, let state = section.state {
-      writes.recordReturn(of: state.end)
+      writes.recordReturn(of: state.end, now: node.clock)
     }
   }
 

@@ -17,7 +17,12 @@ struct Replication: Sendable {
 
   @inline(__always)
   func trees(_ network: NetworkHealth, _ node: borrowing LocalNode) -> Trees {
-    Trees(network: network, detached: flow.detached, link: flow.state(at: node.clock))
+    Trees(
+      network: network,
+      detached: flow.detached,
+      link: flow.state(at: node.clock),
+      roundTrip: flow.link.evidence.roundTrip
+    )
   }
 }
 

@@ -62,14 +62,14 @@ struct Collector: Sendable {
 
   /// Sends the body of a packet down each lane; if `isDirect`, one copy needs no collector.
   ///
-  /// - Returns: Whether the change may wait at another member.
+  /// - Returns: Whether the change may wait at another member, and whether every copy does.
   @discardableResult
   mutating func submit(
     _ sections: [UInt8],
     isDirect: Bool = false,
     _ trees: Trees,
     _ node: inout LocalNode
-  ) -> Bool {
+  ) -> (mayWait: Bool, dependsOnOthers: Bool) {
     // A collector that has failed doesn't pass the turn on.
     if node.clock.since(turnStart) >= node.interval { passTurn(node) }
     // A full packet leaves any member at once. Random members share that load best.
@@ -82,7 +82,7 @@ struct Collector: Sendable {
     let size = isFull ? Self.doublingSizes.full : Self.doublingSizes.small
     let count = (isLocal ? home : .all).count(in: node.members)
     let copyCount = laneCount > 1 && count > size ? 2 : 1
-    var mayWait = isLocal
+    var sentCount: Int = 0
     for index in (0..<laneCount).reversed() {
       let lane = Lane(ofRank: rank + index, count: laneCount)
       guard !isDirect || index < laneCount - 1 else {
@@ -95,7 +95,7 @@ struct Collector: Sendable {
       }
       if let slot, slot != node.slot {
         send(sections, count: copyCount, to: slot, isLocal: isLocal, &node)
-        mayWait = true
+        sentCount += 1
       } else if slot == nil, isFull, node.usesZones {
         // A member of another zone would forward in a lane of its own zone.
         trees.share(sections, turn: turn, in: lane, &node)
@@ -104,7 +104,7 @@ struct Collector: Sendable {
       }
       if isLocal { sendToOtherZones(sections, in: lane, trees, &node) }
     }
-    return mayWait && !isDirect
+    return ((isLocal || sentCount > 0) && !isDirect, sentCount == laneCount)
   }
 
   /// Pushes a single copy, with a spare one for each other zone in which a member must forward it.

@@ -10,8 +10,7 @@ struct StatePush: Sendable {
   var cleanRun: CleanRun = CleanRun()
   /// The version of this node's state before its first unpushed change.
   private var base: Version?
-  /// The version before the first change that may still wait at its collectors.
-  private var submittedBase: Version?
+  private var submissions: Submissions = Submissions()
   /// The versions at the start of the last two periods of `rewindTime`, and when the last began.
   private var checkpoints: (older: Version, newer: Version, at: Instant) = (.max, .max, .zero)
   /// Whether an unpushed change concerns locks or roles, and so must reach detached members too.
@@ -47,7 +46,9 @@ struct StatePush: Sendable {
   var needsRound: Bool { preview.repeatsLeft > 0 || !upload.isEmpty }
 
   @inline(__always)
-  var nextDue: Instant { min(min(flushAt, collector.dueAt), min(preview.dueAt, upload.dueAt)) }
+  var nextDue: Instant {
+    min(min(min(flushAt, submissions.dueAt), collector.dueAt), min(preview.dueAt, upload.dueAt))
+  }
 
   /// Returns whether the cluster changes too often for each change to have packets of its own.
   func isBusy(_ node: borrowing LocalNode) -> Bool {
@@ -63,8 +64,8 @@ struct StatePush: Sendable {
   }
 
   /// Records that a collector has pushed this node's changes up to a version.
-  mutating func recordReturn(of version: Version) {
-    submittedBase = submittedBase.map { max($0, version) }
+  mutating func recordReturn(of version: Version, now: Instant) {
+    submissions.recordReturn(of: version, turn: collector.turn, now: now)
   }
 
   /// Begins an upload with the latest changes, because the full link has probably dropped some.
@@ -87,6 +88,7 @@ struct StatePush: Sendable {
   }
 
   mutating func advance(_ trees: Trees, _ node: inout LocalNode) {
+    if node.clock >= submissions.dueAt { resubmit(trees, &node) }
     if node.clock >= flushAt { flush(trees, &node) }
     if node.clock >= collector.dueAt { collector.flush(trees, &node) }
     if node.clock >= preview.dueAt { preview.pushPiece(&node) }
@@ -123,7 +125,7 @@ struct StatePush: Sendable {
     if isUrgent || isAwaited {
       // This push would overtake the submitted changes that it builds on, so it repeats them.
       collector.flush(trees, &node)
-      base = min(base, submittedBase.take() ?? base)
+      base = min(base, submissions.end() ?? base)
     }
     guard base < version else { return }
     lastFlushAt = node.clock
@@ -153,17 +155,44 @@ struct StatePush: Sendable {
         trees.start(packet, count: packets.count > 1 ? 1 : trees.network.treeCount(node), &node)
       } else if isQuiet, cleanRun.isLong(node), trees.isFlat(size: size, node) {
         collector.shareOnce(packet, trees, &node)
-        submittedBase = nil
-      } else if collector.submit(packet, isDirect: isAwaited || isQuiet, trees, &node) {
-        submittedBase = submittedBase ?? base
+        submissions.end()
       } else {
-        submittedBase = nil
+        submit(packet, since: base, isDirect: isAwaited || isQuiet, trees, &node)
       }
     }
     guard isQuiet, !isUrgent, !node.prefersContacts, size < Self.bytesPerChange,
       let packet = packets.first
     else { return }
     sendSpareCopies(of: packet, after: silence, trees, &node)
+  }
+
+  private mutating func submit(
+    _ packet: [UInt8],
+    since base: Version,
+    isDirect: Bool,
+    _ trees: Trees,
+    _ node: inout LocalNode
+  ) {
+    let route = collector.submit(packet, isDirect: isDirect, trees, &node)
+    guard route.mayWait else { return _ = submissions.end() }
+    submissions.add(since: base)
+    guard route.dependsOnOthers, trees.laneCount(node) > 1, let time = trees.roundTrip else {
+      return
+    }
+    let (end, timeout) = (self.base ?? node.ownVersion, Submissions.timeout(roundTrip: time))
+    submissions.expect(
+      Submissions.Awaited(base: base, end: end, turn: collector.turn, timeout: timeout),
+      now: node.clock
+    )
+  }
+
+  /// Ends the turn of collectors that have all failed, and gives the next ones their changes, once.
+  private mutating func resubmit(_ trees: Trees, _ node: inout LocalNode) {
+    guard let changes = submissions.takeOverdue(), trees.link == .free else { return }
+    collector.adopt(changes.turn &+ 1, now: node.clock)
+    for packet in Self.pack(since: changes.base, node).packets {
+      collector.submit(packet, trees, &node)
+    }
   }
 
   /// Adds a copy for each missed heartbeat, but no more pushes than a busy collector would send.
@@ -192,7 +221,8 @@ struct StatePush: Sendable {
   }
 
   private mutating func offer(isShared: Bool, _ trees: Trees, _ node: inout LocalNode) {
-    (hasOffered, submittedBase) = (true, nil)
+    hasOffered = true
+    submissions.end()
     let header = PushHeader(hops: 0, arc: Arc(excluding: node.key))
     HeldOffers.send(node.slot, after: header, turn: isShared ? collector.turn : nil, trees, &node)
   }

@@ -4,6 +4,8 @@ package struct Trees {
   /// The members that shared pushes leave out.
   let detached: DetachedMembers
   var link: LinkState = .free
+  /// The round trip to distant members; nil until it is measured.
+  var roundTrip: TimeAmount?
 
   /// Returns whether a member can be relied on to collect or forward shared pushes.
   func canCarry(_ slot: Int, in members: MemberTable) -> Bool {
