@@ -89,7 +89,8 @@ struct StatePush: Sendable {
 
   mutating func advance(_ trees: Trees, _ node: inout LocalNode) {
     if node.clock >= submissions.dueAt { resubmit(trees, &node) }
-    if node.clock >= flushAt { flush(trees, &node) }
+    // Without a `pushPause`, the rest of a large change is due at once.
+    while node.clock >= flushAt { flush(trees, &node) }
     if node.clock >= collector.dueAt { collector.flush(trees, &node) }
     if node.clock >= preview.dueAt { preview.pushPiece(&node) }
     if node.clock >= upload.dueAt { continueUpload(trees, &node) }
