@@ -31,7 +31,7 @@ extension Replication {
       Heartbeats.send(to: node.members.endpoint(inSlot: slot), &node)
       return false
     }
-    return antiEntropy.handleMismatch(
+    let isPeerFarBehind = antiEntropy.handleMismatch(
       in: heartbeat,
       from: peer,
       at: source,
@@ -39,6 +39,11 @@ extension Replication {
       isUrgent: isUrgent,
       &node
     )
+    // An exchange stays stuck while the last stream hangs, or its back-off lasts.
+    if antiEntropy.exchanges.find(peer)?.isStuck(node) == true {
+      syncWithoutPackets(with: peer, &node)
+    }
+    return isPeerFarBehind
   }
 
   /// Answers a digest, and returns the version of this node's state that the peer has, if it says.

@@ -5,6 +5,8 @@ extension Replication {
   }
 
   /// Opens a stream to a member whose packets don't arrive.
+  ///
+  /// No digest in a packet shows this node's gaps then, so it keeps those that streams have shown.
   mutating func syncWithoutPackets(with peer: MemberKey, _ node: inout LocalNode) {
     // A full link loses packets too, and a sync would add to its load.
     guard
@@ -12,6 +14,11 @@ extension Replication {
         || flow.pulls.failures.isPathBroken(at: node.clock),
       let slot = node.members.slot(of: peer)
     else { return }
+    for member in node.members.liveSlots(on: Arc(excluding: node.key)) {
+      let record = node.members[member]
+      guard record.announcedVersion > record.state.version else { continue }
+      flow.addGap(Hint(key: record.key, version: record.announcedVersion), from: peer, .push, node)
+    }
     antiEntropy.requestSync(
       with: peer,
       at: node.members.endpoint(inSlot: slot),

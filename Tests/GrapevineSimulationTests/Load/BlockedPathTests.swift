@@ -138,6 +138,25 @@ import Testing
     #expect(stalls(at: 2, simulation).isEmpty)
   }
 
+  @Test(arguments: [true, false], [0, 2])
+  func `a node reports that it is behind if only small segments get through`(
+    isInbound: Bool,
+    writer: Int
+  ) throws {
+    let simulation = try formed()
+    simulation.setLinks(of: 2, LinkRule(datagramSizeLimit: 0, dropsFullSegments: true))
+    for node in 0..<2 {
+      let rule = LinkRule(dropsFullSegments: true)
+      simulation.setLink(from: isInbound ? 2 : node, to: isInbound ? node : 2, rule)
+    }
+    try simulation.update(writer, large(100_000))
+    try simulation.run(for: .seconds(25))
+    #expect(stalls(at: 2 - writer, simulation) == [.packets])
+    simulation.setLinks(of: 2, nil)
+    try simulation.requireConvergence(within: .seconds(5))
+    #expect(stalls(at: 2 - writer, simulation).isEmpty)
+  }
+
   @Test(.slow) func `a slow download is no reason for a warning`() throws {
     let simulation = try formed()
     simulation.conditions.lineQueueLimit = 10_000
