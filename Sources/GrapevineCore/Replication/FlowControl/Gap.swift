@@ -104,9 +104,8 @@ struct Gap: Sendable {
       if failures.count > Gaps.attemptLimit { sign.dueAt = max(new.dueAt, restsUntil) }
     } else if new.cause == .answer {
       (sign.source, sign.cause) = (new.source, new.cause)
-    } else if failures.count > 0 ? sign.cause != .answer : isAnywhere && new.version >= sign.version
-    {
-      // The new source may have what the previous one lacked, and has just shown that it runs.
+    } else if failures.count > 0, sign.cause != .answer {
+      // The new source may have what the previous one lacked.
       sign.source = new.source
     }
     if new.version > (next ?? sign).version { next = new }
