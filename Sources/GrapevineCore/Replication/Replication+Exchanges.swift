@@ -40,8 +40,10 @@ extension Replication {
       &node
     )
     // An exchange stays stuck while the last stream hangs, or its back-off lasts.
-    if antiEntropy.exchanges.find(peer)?.isStuck(node) == true {
-      syncWithoutPackets(with: peer, &node)
+    if antiEntropy.exchanges.find(peer)?.isStuck(node) == true,
+      isPathAtFault(to: peer, at: node.clock)
+    {
+      addAnnouncedGaps(from: peer, node)
     }
     return isPeerFarBehind
   }

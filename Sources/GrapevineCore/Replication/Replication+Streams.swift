@@ -5,20 +5,11 @@ extension Replication {
   }
 
   /// Opens a stream to a member whose packets don't arrive.
-  ///
-  /// No digest in a packet shows this node's gaps then, so it keeps those that streams have shown.
   mutating func syncWithoutPackets(with peer: MemberKey, _ node: inout LocalNode) {
-    // A full link loses packets too, and a sync would add to its load.
-    guard
-      flow.links(to: peer, at: node.clock).areFree
-        || flow.pulls.failures.isPathBroken(at: node.clock),
-      let slot = node.members.slot(of: peer)
-    else { return }
-    for member in node.members.liveSlots(on: Arc(excluding: node.key)) {
-      let record = node.members[member]
-      guard record.announcedVersion > record.state.version else { continue }
-      flow.addGap(Hint(key: record.key, version: record.announcedVersion), from: peer, .push, node)
+    guard isPathAtFault(to: peer, at: node.clock), let slot = node.members.slot(of: peer) else {
+      return
     }
+    addAnnouncedGaps(from: peer, node)
     antiEntropy.requestSync(
       with: peer,
       at: node.members.endpoint(inSlot: slot),
@@ -26,6 +17,20 @@ extension Replication {
       maxBackoff: 8 * node.interval,
       &node
     )
+  }
+
+  /// Returns whether lost packets show a broken path, and not just a full link.
+  func isPathAtFault(to peer: MemberKey, at now: Instant) -> Bool {
+    flow.links(to: peer, at: now).areFree || flow.pulls.failures.isPathBroken(at: now)
+  }
+
+  /// Keeps the gaps that streams have shown, for a node that gets no digest in a packet.
+  mutating func addAnnouncedGaps(from peer: MemberKey, _ node: borrowing LocalNode) {
+    for member in node.members.liveSlots(on: Arc(excluding: node.key)) {
+      let record = node.members[member]
+      guard record.announcedVersion > record.state.version else { continue }
+      flow.addGap(Hint(key: record.key, version: record.announcedVersion), from: peer, .push, node)
+    }
   }
 
   /// Removes a closed stream's exchange, and returns whether that exchange delivered an update.
