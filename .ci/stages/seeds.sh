@@ -22,7 +22,7 @@ same_twice survey --nodes 16 --runs 10
 evaluated survey --nodes 48 --runs 100
 same_twice survey --bad-days --nodes 16 --runs 30
 # Most of a node's neighbors were throttled or far, and a link between zones was broken.
-for seed in 20270766 20270117 20270354; do
+for seed in 20270766 20270117 20270354 94200419; do
   evaluated survey --bad-days --nodes 64 --runs 1 --seed $seed
 done
 same_twice survey-services --runs 40

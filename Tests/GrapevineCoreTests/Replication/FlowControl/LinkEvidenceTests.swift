@@ -16,11 +16,14 @@ struct LinkEvidenceTests {
     }
 
     /// Records acks whose round trips are given in milliseconds, by the number of the ack.
-    mutating func isFull(afterAcks count: UInt64, isLossy: Bool = false, _ time: (UInt64) -> UInt64)
-      -> Bool
-    {
+    mutating func isFull(
+      afterAcks count: UInt64,
+      every pause: UInt64 = 40,
+      isLossy: Bool = false,
+      _ time: (UInt64) -> UInt64
+    ) -> Bool {
       (0..<count).contains { number in
-        now = now.advanced(by: .milliseconds(40))
+        now = now.advanced(by: .milliseconds(pause))
         if isLossy { evidence.recordLoss() }
         let sentAt = now - TimeAmount.milliseconds(time(number))
         return evidence.recordAck(from: MemberKey(rawValue: number % 3), sentAt: sentAt, now: now)
@@ -38,6 +41,13 @@ struct LinkEvidenceTests {
     var link = Link(base: 2)
     let isFull = link.isFull(afterAcks: 100, isLossy: true) { $0 % 3 == 0 ? 2 : 950 }
     #expect(!isFull && !link.isLoaded)
+  }
+
+  @Test func `a quick round trip between slow ones shows that no queue stands`() {
+    var link = Link(base: 2)
+    // The pings are so rare that no ack overtakes another.
+    let isFull = link.isFull(afterAcks: 12, every: 400, isLossy: true) { $0 % 3 == 0 ? 2 : 300 }
+    #expect(!isFull)
   }
 
   @Test func `jitter and loss on a long path leave the link free`() {
