@@ -124,7 +124,8 @@ extension Engine {
       completeTakeover(
         names.handleStreamResult(on: id, .failure(failure), isConnected: isConnected, &node)
       )
-    case .peer, .antiEntropy, .download, .inquiries, .courier, .probe, .reachability, .announcement:
+    case .peer, .antiEntropy, .download, .inquiries, .courier, .probe, .damping, .reachability,
+      .announcement:
       break
     }
     if failure == .busy, session.purpose == .sync, let peer = session.peer {

@@ -47,6 +47,25 @@ import Testing
     try simulation.requireConvergence(within: .seconds(20))
   }
 
+  @Test func `a member without packets comes back although it may open only one stream`() throws {
+    var configuration = GossipConfiguration()
+    configuration.outboundStreamLimit = 1
+    let simulation = Simulation.cluster(7, seed: 1, configuration: configuration)
+    simulation.checksFalsePositives = false
+    try simulation.run(for: .seconds(5))
+    simulation.conditions.latency = .fixed(.milliseconds(100))
+    BlockedPath.outboundUDP.apply(to: 6, in: simulation)
+    simulation.pause(6)
+    try simulation.run(for: .seconds(10))
+    simulation.resume(6)
+    try simulation.run(for: .seconds(30))
+    let wasDamped = simulation.events(of: 6).contains {
+      if case .damped(true) = $0.event { true } else { false }
+    }
+    #expect(!wasDamped)
+    try simulation.requireConvergence(within: .seconds(20))
+  }
+
   @Test(.slow, arguments: [500, 2_000])
   func `a large value arrives without streams although it keeps changing`(period: Int) throws {
     let simulation = try formed()

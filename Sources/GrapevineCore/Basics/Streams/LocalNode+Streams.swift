@@ -33,12 +33,6 @@ extension LocalNode {
     return open(purpose, to: target, peer: peer, for: owner, deadline: deadline)
   }
 
-  /// Opens a stream to check whether a member answers; returns nil at the outbound stream limit.
-  mutating func pingByStream(_ slot: Int) -> StreamID? {
-    guard streams.outboundCount < configuration.outboundStreamLimit else { return nil }
-    return open(.ping, to: slot, for: .probe, deadline: clock.advanced(by: responseTimeout))
-  }
-
   /// Hands a stream's queued messages to the driver; returns whether the queue can accept more.
   @discardableResult
   mutating func flush(_ id: StreamID) -> Bool { streams.flush(id, &outbox.metrics) }

@@ -11,6 +11,8 @@ enum StreamOwner: Sendable, Hashable {
   case courier
   /// The failure detector checks whether a member answers.
   case probe
+  /// This node checks whether enough members can reach it.
+  case damping
   case liveness
   /// The failure detector checks whether a member's process has ended.
   case exitCheck
@@ -30,7 +32,7 @@ enum StreamOwner: Sendable, Hashable {
   /// The streams of the other owners have separate limits.
   var sharesOutboundLimit: Bool {
     switch self {
-    case .peer, .liveness, .exitCheck, .checkup: false
+    case .peer, .damping, .liveness, .exitCheck, .checkup: false
     default: true
     }
   }

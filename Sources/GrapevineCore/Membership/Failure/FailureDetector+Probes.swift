@@ -182,7 +182,9 @@ extension FailureDetector {
   }
 
   private mutating func probeByStream(_ index: Int, _ slot: Int, _ node: inout LocalNode) {
-    guard let stream = node.pingByStream(slot) else { return }
+    guard node.streams.outboundCount < node.configuration.outboundStreamLimit else { return }
+    let deadline = node.clock.advanced(by: node.responseTimeout)
+    let stream = node.open(.ping, to: slot, for: .probe, deadline: deadline)
     observations[index].probe?.stream = stream
   }
 

@@ -90,10 +90,19 @@ extension FailureDetector {
     for key in check.waiting {
       guard let slot = node.members.slot(of: key) else { continue }
       node.ping(slot, check.sequence)
-      if check.usesStreams { _ = node.pingByStream(slot) }
+      if check.usesStreams { pingByStream(slot, until: check.endsAt, &node) }
     }
     // Every second attempt also uses streams, in case only UDP is failing.
     damping.check?.usesStreams = !check.usesStreams
+  }
+
+  /// Opens one of a check's own streams, because a member that was never asked would seem silent.
+  private func pingByStream(_ slot: Int, until deadline: Instant, _ node: inout LocalNode) {
+    let asked = node.streams.filter { $0.owner == .damping }.map(\.peer)
+    guard asked.count < node.configuration.verificationLimit,
+      !asked.contains(node.members.key(inSlot: slot))
+    else { return }
+    node.open(.ping, to: slot, for: .damping, deadline: deadline)
   }
 
   /// Returns a few random live members, or down members if no peer is live.
