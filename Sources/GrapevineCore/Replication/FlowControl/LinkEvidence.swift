@@ -70,8 +70,9 @@ package struct LinkEvidence: Sendable {
       roundTrip = roundTrip.map { min($0, 2 * base + RoundTrip.noise) }
     }
     let isMajority = 2 * count > paths.count
-    // A queue doesn't stand if a whole round trip takes less than half of its supposed delay.
-    let isDisproved = 2 * paths.count { $0.delay > 2 * time } > paths.count
+    // A long queue doesn't stand if a whole round trip takes half as long. A short one drains that
+    // far between bursts, and still overflows.
+    let isDisproved = 2 * paths.count { $0.delay >= max(Self.longDelay, 2 * time) } > paths.count
     if !isMajority || isDisproved || !isLoaded(at: now) { standingQueue = nil }
     guard paths[index].hasQueue, isMajority || isLoaded(at: now) && count > 1 else { return false }
     loadedUntil = now.advanced(by: Self.loadedTime)
