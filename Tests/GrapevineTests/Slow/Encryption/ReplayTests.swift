@@ -49,9 +49,8 @@ extension EncryptionTests {
         guard let bytes = tap.streams(to: port).first, bytes.count > 34 else { return false }
         return bytes.count > greetingSize(bytes)
       }
-      let streams = tap.streams(to: port)
-      #expect(streams.count == 1)
-      let whole = try #require(streams.first)
+      // The first stream is the join. A liveness connection follows it after an interval.
+      let whole = try #require(tap.streams(to: port).first)
       pair[0].close()
 
       let carol = try makeNode("carol") { $0.sealer = witness }
