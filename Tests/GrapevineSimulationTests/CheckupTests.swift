@@ -113,6 +113,21 @@ import Testing
     #expect((0..<4).filter { simulation.engine(at: $0).hasLostItsCluster } == [3])
   }
 
+  @Test func `a survivor is blamed only for members whose processes it hasn't seen end`() throws {
+    for (kind, expected) in [(CrashKind.process, ["down n1 n2"]), (.host, ["alone n0"])] {
+      let simulation = try formed(3)
+      for node in [1, 2] { simulation.crash(node, kind) }
+      try simulation.run(for: .seconds(10))
+      #expect(try findings(simulation) == expected)
+    }
+    let simulation = try formed(4)
+    simulation.crash(3, .process)
+    try simulation.run(for: .seconds(1))
+    _ = simulation.isolate([0])
+    try simulation.run(for: .seconds(30))
+    #expect(try findings(simulation) == ["down n3", "alone n0"])
+  }
+
   @Test func `equal problems are merged, and a long report is cut and counted`() throws {
     let simulation = try formed(3)
     let text = String(repeating: "\u{E9}", count: 1_000)

@@ -24,8 +24,12 @@ extension Engine {
         guard let slot = node.members.slot(of: key), !node.isVisitor(slot), !member.hasLeft,
           member.isDown || answer != nil, !member.isLeaving || answer?.report != nil
         else { return nil }
-        let report = member.isDown ? nil : answer?.report
-        return Diagnosis.Entry(member: member, report: report, isOld: answer?.isOld == true)
+        return Diagnosis.Entry(
+          member: member,
+          report: member.isDown ? nil : answer?.report,
+          isOld: answer?.isOld == true,
+          hasExited: node.members[slot].hasExited
+        )
       },
       hasSeeds: !heartbeats.seeds.isEmpty
     )

@@ -113,6 +113,7 @@ extension FailureDetector {
     node.members.update(slot) {
       $0.status.state = .down
       $0.departedAt = now
+      $0.hasExited = detection == .exit
     }
     node.metrics.verdictsOut += 1
     node.emitDown(node.members.id(inSlot: slot), by: detection)

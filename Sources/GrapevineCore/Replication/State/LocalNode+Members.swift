@@ -43,7 +43,10 @@ extension LocalNode {
     case .alive:
       metrics.flaps += 1
       if let slot = members.slot(of: MemberKey(id)) {
-        members.update(slot) { $0.flapCount = min($0.flapCount, .max - 1) + 1 }
+        members.update(slot) {
+          $0.flapCount = min($0.flapCount, .max - 1) + 1
+          $0.hasExited = false
+        }
       }
       emit(.member(.up(id)))
     case .down: emitDown(id, by: .report)

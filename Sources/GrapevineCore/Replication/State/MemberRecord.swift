@@ -20,6 +20,8 @@ package struct MemberRecord: Sendable {
   /// Whether a `stateRefused` event has been emitted for this member.
   package var hasReportedRefusal = false
   package var status: MemberStatus
+  /// Whether the member is down because this node has seen its process end.
+  package var hasExited = false
   /// The number of times that the member became live again after being marked as down or left.
   package var flapCount: UInt16 = 0
   /// The round-trip time of the last ping to the member, in microseconds; zero if never measured.

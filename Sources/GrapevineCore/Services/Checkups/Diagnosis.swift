@@ -6,6 +6,8 @@ package struct Diagnosis: Sendable {
     package let report: MemberReport?
     /// Whether the member's release has no checkups.
     package let isOld: Bool
+    /// Whether the asking node has seen the member's process end.
+    let hasExited: Bool
   }
 
   package struct Finding: Sendable {
@@ -63,14 +65,18 @@ package struct Diagnosis: Sendable {
     }
   }
 
-  /// Names the asking node if it has trouble with all others, or has lost them.
+  /// Names the asking node if it has trouble with all others that may still run, or has lost them.
   private mutating func blameIsolation(hasSeeds: Bool) {
     guard let own = entries.first?.member, own.isSelf else { return }
     let kinds: [Problem.Kind] = [.label, .refused, .down, .silent]
-    let others = findings.filter { kinds.contains($0.problem.kind) }
+    let exited = Set(entries.filter(\.hasExited).map(\.member.name))
+    func isSymptom(_ finding: Finding) -> Bool {
+      kinds.contains(finding.problem.kind) && exited.isDisjoint(with: finding.members)
+    }
+    let others = findings.filter(isSymptom)
     let names = Set(others.flatMap(\.members)).sorted()
     guard names.count > 1 || hasSeeds && entries.count == 1 && names.isEmpty else { return }
-    findings.removeAll { kinds.contains($0.problem.kind) }
+    findings.removeAll(where: isSymptom)
     guard !findings.contains(where: { [.alone, .encryption].contains($0.problem.kind) }) else {
       return
     }
@@ -80,7 +86,7 @@ package struct Diagnosis: Sendable {
       case .label?: ("refuses all \(names.count) hosts that it hears", "label")
       case .refused?: ("refuses all \(names.count) hosts that it hears", "encryption keys")
       case nil: ("is alone, and reaches none of its seeds", "network")
-      default: ("reaches none of the \(names.count) other members", "network")
+      default: ("reaches none of the \(names.count + exited.count) other members", "network")
       }
     let cure = "check its \(part), and run the doctor on another host"
     let problem = Problem(.alone, cause: "this node \(cause)", cure: cure)
