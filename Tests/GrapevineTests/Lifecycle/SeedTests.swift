@@ -44,6 +44,24 @@ import Testing
     try await eventually("one is forgotten") { seeds() == [listed.address, next.address] }
   }
 
+  @Test func `A node that loses its last peer forgets why its seeds failed before`() async throws {
+    let gone = try makeNode("gone")
+    let address = gone.address.description
+    gone.close()
+    let node = try makeNode {
+      $0.seedAddresses = [address]
+      // No second round follows while the test runs.
+      $0.gossip.interval = .seconds(60)
+      $0.seedInterval = .seconds(60)
+    }
+    try await eventually("the seed has failed") { !node.seedFailures.isEmpty }
+    let peer = try makeNode()
+    try await peer.join([node.address.description])
+    try await eventually("they know each other") { node.liveMemberCount == 2 }
+    _ = try await peer.leave()
+    try await eventually("the failure is forgotten") { node.seedFailures.isEmpty }
+  }
+
   @Test func `A seed with a different label is logged as a warning only once`() async throws {
     let other = try makeNode("other") { $0.gossip.label = "other" }
     let address = other.address.description

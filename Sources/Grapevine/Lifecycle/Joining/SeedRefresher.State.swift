@@ -19,7 +19,7 @@ extension SeedRefresher {
     var selfEndpoints: [Endpoint: Instant] = [:]
     /// Endpoints at which a node of another cluster answered, kept to warn only once per endpoint.
     var foreignEndpoints: Set<Endpoint> = []
-    /// The last failure at each endpoint; cleared when a peer is live.
+    /// The last failure at each endpoint; cleared when a peer is live, or the last one goes.
     var failures: [Endpoint: AddressFailure] = [:]
     /// Endpoints with a join in progress.
     ///

@@ -196,6 +196,8 @@ extension SeedRefresher {
         return
       case .peerWasLost:
         guard isAlone else { continue }
+        // A seed may have started and joined since its failure, without a round in between.
+        state.withLock { $0.failures = [:] }
         backoff = minimumInterval
         due = min(due, lastRound + backoff)
       case .due:
