@@ -35,6 +35,6 @@ evaluated survey-services --runs 1 --seed 668
 
 # Seeds that found faults in stand-ins, in repairs and in congestion control.
 for seed in 186 918909 4300000{096,129,243,444,694} 4300001766 4400000{340,426} \
-  4500000{017,127,129,149} 4500001266 4064878545 195086049; do
+  4500000{017,127,129,149} 4500001266 4064878545 195086049 3170128503; do
   evaluated simulate-messages --runs 1 --seed "$seed" >"$results/seed" || fail "$(<"$results/seed")"
 done

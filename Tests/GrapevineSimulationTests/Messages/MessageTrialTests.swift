@@ -16,6 +16,10 @@ import Testing
     #expect(try MessageLoadTrial(seed: seed).run().broadcasts > 0)
   }
 
+  @Test(.slow) func `two slow members that form a zone delay no others`() throws {
+    #expect(try MessageLoadTrial(seed: 3_170_128_503).run().longestDelay < .milliseconds(400))
+  }
+
   @Test(.slow) func `The same seed gives the same trial report`() throws {
     let reports = try (0..<2).map { _ in try MessageTrial(seed: 7, sizeLimit: 100).run() }
     #expect(reports[0] == reports[1])

@@ -38,7 +38,10 @@ struct Audience {
     // A distant zone trails as a whole. Repairs would send each of its members a copy.
     let leadingOffset = zones.reduce(lead(of: awaited)) { offset, zone in
       let members = awaited.filter { zone.contains(recipients[$0].key) }
-      return members.count > 1 ? min(offset, lead(of: members)) : offset
+      // Members with slow links aren't just distant, and as leaves they get a copy each anyway.
+      let sharesCopies =
+        members.count { !recipients[$0].hasSlowLink } > 1 || members.count > Self.limits.leaves
+      return sharesCopies ? min(offset, lead(of: members)) : offset
     }
     for index in live {
       let recipient = recipients[index]

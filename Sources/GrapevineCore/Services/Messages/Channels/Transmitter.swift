@@ -102,7 +102,10 @@ struct Transmitter: Sendable {
     for step in recipients.indices {
       let index = (start + step) % recipients.count
       // Only the reply to a poll measures a queue, and a member that has everything isn't polled.
-      if !recipients[index].lacks(sent) { recipients[index].lag.isCongested = false }
+      if !recipients[index].lacks(sent) {
+        recipients[index].lag.isCongested = false
+        recipients[index].hasSlowLink = false
+      }
       guard recipients[index].lacks(expectedOffset(for: index, at: node.clock)) else { continue }
       if recipients[index].nextPollAt <= node.clock, count < Self.pollLimit {
         poll(index, channel, &courier, &node)
@@ -152,6 +155,9 @@ struct Transmitter: Sendable {
       let isLagging = recipients[index].lag.isLagging(at: node.clock)
       courier.paths.handleReply(to: clock, from: peer, isLagging: isLagging, &node)
       recipients[index].lag.isCongested = courier.paths.hasOwnQueue(peer.key, at: node.clock)
+      if recipients[index].lag.isCongested, courier.paths[peer.key].delay.hasDoubled {
+        recipients[index].hasSlowLink = true
+      }
       let overdue = isLagging ? gaps : channel.overdue(gaps, at: clock, courier.paths)
       recipients[index].recordGaps(overdue, of: channel, &courier.paths, at: node.clock)
       repair(index, channel, &courier, &node)

@@ -25,6 +25,9 @@ package struct PathDelay: Sendable {
 
   package init() {}
 
+  /// Whether the last round trip took over twice as long as the shortest.
+  var hasDoubled: Bool { latest.half > min(minimum.current, minimum.previous) }
+
   @discardableResult
   package mutating func add(_ time: TimeAmount, at now: Instant) -> Sample {
     average = average.map { (7 * $0 + time) / 8 } ?? time
