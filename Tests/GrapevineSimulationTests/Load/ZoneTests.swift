@@ -64,6 +64,31 @@ import Testing
     #expect(simulation.crossedBytes - before < 3_000_000)
   }
 
+  @Test(.slow, arguments: 1...3 as ClosedRange<UInt64>)
+  func `a zone of slow members delays no other zone's broadcasts`(seed: UInt64) throws {
+    let simulation = Simulation(seed: seed, checking: .limits)
+    for node in 0..<10 {
+      var configuration = GossipConfiguration()
+      configuration.zone = node < 7 ? "healthy" : "slow"
+      simulation.add(name: "\(node)", configuration: configuration)
+      if node > 0 { simulation.join(node, to: 0) }
+    }
+    try simulation.run(for: .seconds(2))
+    for node in 7..<10 { simulation.setBandwidth(node, bytesPerSecond: 120_000) }
+    var deliveryCount: Int = 0
+    simulation.eventHandler = {
+      if $0.node < 7, case .message(.broadcast) = $0.event { deliveryCount += 1 }
+    }
+    for _ in 0..<30 {
+      try simulation.mutate(0) {
+        try $0.broadcast(Array(repeating: 0, count: 12_000), on: "t", now: $1)
+      }
+      try simulation.run(for: .milliseconds(10))
+    }
+    try simulation.run(for: .milliseconds(50))
+    #expect(deliveryCount == 7 * 30)
+  }
+
   @Test(arguments: [6, 12], [8, 3_000])
   func `no single member is needed for a change`(size: Int, valueSize: Int) throws {
     let simulation = try formed(size: size)

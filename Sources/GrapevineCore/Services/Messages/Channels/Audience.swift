@@ -38,10 +38,7 @@ struct Audience {
     // A distant zone trails as a whole. Repairs would send each of its members a copy.
     let leadingOffset = zones.reduce(lead(of: awaited)) { offset, zone in
       let members = awaited.filter { zone.contains(recipients[$0].key) }
-      // Members with slow links aren't just distant, and as leaves they get a copy each anyway.
-      let sharesCopies =
-        members.count { !recipients[$0].hasSlowLink } > 1 || members.count > Self.limits.leaves
-      return sharesCopies ? min(offset, lead(of: members)) : offset
+      return Self.isSlow(members, in: recipients, at: now) ? offset : min(offset, lead(of: members))
     }
     for index in live {
       let recipient = recipients[index]
@@ -64,6 +61,19 @@ struct Audience {
     indices = awaited.filter { !recipients[$0].lag.isLagging(at: now) }
     acknowledged =
       indices.map { recipients[$0].position }.min() ?? (awaited.isEmpty ? sent : leadingOffset)
+  }
+
+  /// Returns whether all but one member of a small zone are later than its distance explains.
+  ///
+  /// As leaves, they get a copy each anyway.
+  private static func isSlow(_ zone: [Int], in recipients: [Recipient], at now: Instant) -> Bool {
+    guard zone.count <= limits.leaves else { return false }
+    let distance = zone.reduce(.max) { min($0, recipients[$1].roundTrip.shortest) }
+    let punctualCount = zone.count {
+      let wait = max(recipients[$0].roundTrip.latest, recipients[$0].stallDuration(at: now))
+      return (wait - RoundTrip.noise).half <= distance
+    }
+    return punctualCount <= 1
   }
 
   private mutating func classify(_ recipient: Recipient, isLate: Bool, at now: Instant) {

@@ -143,6 +143,7 @@ extension Courier {
   mutating func broadcast(
     _ record: ChannelRecord,
     to audience: Audience,
+    isFirst: Bool,
     _ node: inout LocalNode
   ) -> [MemberKey] {
     // On a full link, redundant copies would only lengthen the queue.
@@ -153,16 +154,20 @@ extension Courier {
       branches += audience.tree(withLeaves: !avoidsCopies, avoiding: branches.map(\.slot), &node)
     }
     originate(record, along: branches, to: .everyone, copyCount: branches.count / treeCount, &node)
-    guard paths[.everyone].window.needsPoll, !branches.isEmpty else { return [] }
+    guard isFirst || paths[.everyone].window.needsPoll, !branches.isEmpty else { return [] }
     // The roots got the segment directly from this node, so a poll reaches them after the segment.
     let roots = branches.map { node.members.key(inSlot: $0.slot) }
+    // Measure the distance of each zone before a queue can hide it.
+    let farRoots = isFirst ? roots.filter { node.isFar($0) } : []
+    guard paths[.everyone].window.needsPoll else { return farRoots }
     let punctualRoots = roots.filter { !audience.leaves.contains($0) }
     let (pollTargets, start) = (
       punctualRoots.isEmpty ? roots : punctualRoots, node.random.index(roots.count)
     )
-    return (0..<min(treeCount, pollTargets.count)).map {
+    let chosen = (0..<min(treeCount, pollTargets.count)).map {
       pollTargets[(start + $0) % pollTargets.count]
     }
+    return chosen + farRoots.filter { !chosen.contains($0) }
   }
 
   /// Forwards a push to the other members on its arc.

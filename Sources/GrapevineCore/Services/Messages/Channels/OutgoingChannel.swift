@@ -186,7 +186,8 @@ extension OutgoingChannel {
       return false
     }
     let (segment, end) = channel.segment(of: unsent, size: size, now: node.clock)
-    let pollTargets = courier.broadcast(segment, to: audience, &node)
+    let isFirst = unsent.lowerBound == 0
+    let pollTargets = courier.broadcast(segment, to: audience, isFirst: isFirst, &node)
     transmitter.recordSent(upTo: end, at: node.clock)
     if end == unsent.upperBound { coalesceUntil = node.clock.advanced(by: Self.coalescingDelay) }
     for key in pollTargets { transmitter.pollNow(key, channel, &courier, &node) }

@@ -14,8 +14,8 @@ struct Recipient: Sendable {
   /// Whether a poll is waiting for capacity on the member's path.
   private(set) var hasQueuedPoll = false
   var lag = Lag()
-  /// Whether a queue of the member's own has doubled a round trip since it last had all bytes.
-  var hasSlowLink: Bool = false
+  /// The last round trip of a poll since the member had all bytes, and the shortest recent one.
+  var roundTrip: (latest: TimeAmount, shortest: TimeAmount) = (.zero, .max)
   /// The end offset of the last bytes that were sent to the member over a stream.
   var streamedUpTo: UInt64 = 0
   /// The time of the first poll since the member last made progress.

@@ -104,7 +104,7 @@ struct Transmitter: Sendable {
       // Only the reply to a poll measures a queue, and a member that has everything isn't polled.
       if !recipients[index].lacks(sent) {
         recipients[index].lag.isCongested = false
-        recipients[index].hasSlowLink = false
+        recipients[index].roundTrip.latest = .zero
       }
       guard recipients[index].lacks(expectedOffset(for: index, at: node.clock)) else { continue }
       if recipients[index].nextPollAt <= node.clock, count < Self.pollLimit {
@@ -155,9 +155,7 @@ struct Transmitter: Sendable {
       let isLagging = recipients[index].lag.isLagging(at: node.clock)
       courier.paths.handleReply(to: clock, from: peer, isLagging: isLagging, &node)
       recipients[index].lag.isCongested = courier.paths.hasOwnQueue(peer.key, at: node.clock)
-      if recipients[index].lag.isCongested, courier.paths[peer.key].delay.hasDoubled {
-        recipients[index].hasSlowLink = true
-      }
+      recipients[index].roundTrip = courier.paths[peer.key].delay.times
       let overdue = isLagging ? gaps : channel.overdue(gaps, at: clock, courier.paths)
       recipients[index].recordGaps(overdue, of: channel, &courier.paths, at: node.clock)
       repair(index, channel, &courier, &node)

@@ -25,8 +25,10 @@ package struct PathDelay: Sendable {
 
   package init() {}
 
-  /// Whether the last round trip took over twice as long as the shortest.
-  var hasDoubled: Bool { latest.half > min(minimum.current, minimum.previous) }
+  /// The last round trip, and the shortest recent one.
+  var times: (latest: TimeAmount, shortest: TimeAmount) {
+    (latest, min(minimum.current, minimum.previous))
+  }
 
   @discardableResult
   package mutating func add(_ time: TimeAmount, at now: Instant) -> Sample {
@@ -36,7 +38,7 @@ package struct PathDelay: Sendable {
     }
     minimum.current = min(minimum.current, time)
     latest = time
-    let base = min(minimum.current, minimum.previous) + (now < jitter.endsAt ? jitter.time : .zero)
+    let base = times.shortest + (now < jitter.endsAt ? jitter.time : .zero)
     return Sample(total: time, queueing: time - min(base, time))
   }
 
