@@ -32,6 +32,8 @@ evaluated simulate-locks --runs 1 --seed 54
 
 # Sixteen handlers were too many for a pool, but too few to begin a limit.
 evaluated survey-services --runs 1 --seed 668
+# Requests waited for that limit until their handlers had no time left.
+evaluated survey-services --runs 1 --seed 3170128581
 
 # Seeds that found faults in stand-ins, in repairs and in congestion control.
 for seed in 186 918909 4300000{096,129,243,444,694} 4300001766 4400000{340,426} \

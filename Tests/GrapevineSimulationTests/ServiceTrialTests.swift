@@ -73,6 +73,11 @@ import Testing
     #expect(try #require(report.usefulPercent) >= 60)
   }
 
+  @Test(.slow) func `a limit on handlers starts no request that has used up its time`() throws {
+    let report = try ServiceTrial(OrdinaryService(seed: 3_170_128_581)).run()
+    #expect(try #require(report.usefulPercent) >= 60)
+  }
+
   @Test func `a large shard is loaded once`() throws {
     let report = try run { ($0.rate, $0.largeLoadTime) = (1, .seconds(22)) }
     #expect(report.loadCount == 16 && report.startupTime < .seconds(26))

@@ -38,6 +38,11 @@ struct PoolLimit: Sendable {
   /// When the limit ends, unless calls go on failing.
   var endsAt: Instant { min(expiresAt, isNeededUntil) }
 
+  /// Returns whether a waiting call has enough time left for a handler that this limit allows.
+  func admits(_ call: IncomingCall, now: Instant) -> Bool {
+    now.since(call.receivedAt) <= max(call.timeout, timeout).quarter
+  }
+
   mutating func recordRefusal(now: Instant) { isNeededUntil = now.advanced(by: 2 * timeout) }
 
   mutating func recordStart(of job: Job, concurrency: Int, now: Instant) {

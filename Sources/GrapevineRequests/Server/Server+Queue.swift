@@ -15,7 +15,9 @@ extension Server {
 
   mutating func startQueued() {
     while !queue.isEmpty, hasRoomToRun, var job = queue.first.flatMap({ requests[$0]?.job }) {
-      let isWorthIt = queue.shedder.admits(job.call, now: now) || !shedsLoad
+      let isWorthIt =
+        queue.shedder.admits(job.call, now: now) && pool?.admits(job.call, now: now) != false
+        || !shedsLoad
       if isWorthIt, expiredTimeout > .zero, let newest = queue.last.flatMap({ requests[$0]?.job }),
         wouldExpire(newest)
       {
