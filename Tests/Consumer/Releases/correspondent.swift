@@ -73,5 +73,7 @@ if isFirst {
   try await node.leave()
 } else {
   for await case .event(.left) in events { break }
+  // The leave is known before it is acknowledged, so wait until the first process has ended.
+  while readLine() != nil {}
   print("both nodes got \(texts.count) broadcasts, sends and answers from each other")
 }

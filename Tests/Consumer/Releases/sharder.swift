@@ -51,5 +51,7 @@ if isFirst {
   try await node.leave()
 } else {
   for await case .event(.left) in events { break }
+  // The leave is known before it is acknowledged, so wait until the first process has ended.
+  while readLine() != nil {}
   print("handlers of both releases asked each other, and none of \(count) requests failed")
 }
