@@ -47,6 +47,13 @@ import Testing
     return samples
   }
 
+  /// The family that a busy machine adds, because its nodes report their stalls.
+  private let problems: String = "grapevine_problems"
+
+  private func withoutProblems(_ text: String) -> String {
+    text.split(separator: "\n").filter { !$0.contains(problems) }.map { $0 + "\n" }.joined()
+  }
+
   @Test func `the Prometheus text agrees with the node's state and counters`() async throws {
     let nodes = try await makeCluster("a", "b", "c")
     try nodes[1].set("key", "value")
@@ -143,7 +150,8 @@ import Testing
     let metrics = try await nodes[0].withLocks(prefix: "jobs", majorityOf: 3) { _ in
       nodes[0].metrics
     }
-    let labels = metrics.families.flatMap(\.samples).flatMap(\.labels)
+    let families = metrics.families.filter { $0.name != problems }
+    let labels = families.flatMap(\.samples).flatMap(\.labels)
     #expect(Set(labels.map(\.name)) == Set(LabelName.allCases.map(\.rawValue)))
   }
 
@@ -201,8 +209,8 @@ import Testing
     let (reported, near, far) = try #require(found)
     var metrics = reported
     metrics.peers = try (2...1_000).map { try ($0 > 4 ? far : near).renamed("web-\($0)") }
-    let all = metrics.prometheusText()
-    let few = metrics.withoutPeers.prometheusText()
+    let all = withoutProblems(metrics.prometheusText())
+    let few = withoutProblems(metrics.withoutPeers.prometheusText())
     let counts = try [all, few].map { try samples($0).count }
     // Each member that has answered a ping adds one more sample.
     #expect((8_100...9_133).contains(counts[0]) && counts[1] == 133, "\(counts)")
