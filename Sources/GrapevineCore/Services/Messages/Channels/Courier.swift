@@ -139,7 +139,8 @@ extension Courier {
 
   /// Broadcasts a record along one push tree, or along several if there is random packet loss.
   ///
-  /// Returns the members to poll now, so that the congestion window keeps advancing.
+  /// Returns the members to poll now. Their answers keep the congestion window advancing. If the
+  /// record `isFirst` of its channel, they also measure the distance of each zone.
   mutating func broadcast(
     _ record: ChannelRecord,
     to audience: Audience,
