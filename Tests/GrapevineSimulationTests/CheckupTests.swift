@@ -128,6 +128,18 @@ import Testing
     #expect(try findings(simulation) == ["down n3", "alone n0"])
   }
 
+  @Test func `the end of a process isn't taken for a symptom`() throws {
+    let simulation = try formed(3)
+    let address = simulation.engine(at: 2).localEndpoint
+    let problems = [
+      Problem(.refused, address.address, cause: "it had another key"),
+      Problem(.dial, "\(address)", cause: "nothing listens"),
+    ]
+    simulation.crash(2, .process)
+    simulation.mutate(1) { engine, _ in engine.supply(problems) }
+    #expect(try findings(simulation) == ["down n2", "refused n2"])
+  }
+
   @Test func `equal problems are merged, and a long report is cut and counted`() throws {
     let simulation = try formed(3)
     let text = String(repeating: "\u{E9}", count: 1_000)

@@ -69,7 +69,7 @@ package struct Diagnosis: Sendable {
   private mutating func blameIsolation(hasSeeds: Bool) {
     guard let own = entries.first?.member, own.isSelf else { return }
     let kinds: [Problem.Kind] = [.label, .refused, .down, .silent]
-    let exited = Set(entries.filter(\.hasExited).map(\.member.name))
+    let exited = exitedNames
     func isSymptom(_ finding: Finding) -> Bool {
       kinds.contains(finding.problem.kind) && exited.isDisjoint(with: finding.members)
     }
@@ -92,6 +92,8 @@ package struct Diagnosis: Sendable {
     let problem = Problem(.alone, cause: "this node \(cause)", cure: cure)
     findings.append(Finding(members: [own.name], problem: problem))
   }
+
+  private var exitedNames: Set<String> { Set(entries.filter(\.hasExited).map(\.member.name)) }
 
   private var absences: [Finding] {
     entries.filter { $0.report == nil }.map { entry in
@@ -120,12 +122,13 @@ package struct Diagnosis: Sendable {
         if problem.kind == .refused, hasOddKeys, suspects.contains(where: \.member.isLive) {
           return nil
         }
-        // A member that has answered isn't the process that is refused.
+        // A member that has answered isn't refused now, but its problem may not have lapsed yet.
         let names = suspects.filter { $0.report == nil && !$0.isOld || problem.kind == .dial }
         let name = names.count == 1 ? names[0].member.name : problem.subject
         let isOther =
           names.isEmpty && !suspects.isEmpty && problem.subject != suspects[0].member.name
-        let note = isOther ? " (a process beside \(suspects[0].member.name))" : ""
+        let neighbor = isOther ? suspects[0].member.name : nil
+        let note = neighbor.map { " (a process beside \($0), or \($0) before a recent cure)" } ?? ""
         var general = Problem(problem.kind, cause: problem.cause + note, cure: problem.cure)
         general.duration = problem.duration
         return Finding(members: [name], problem: general, witnesses: [entry.member.name])
@@ -134,9 +137,11 @@ package struct Diagnosis: Sendable {
   }
 
   private mutating func removeSymptoms() {
-    let stages = Self.stages
+    let (stages, exited) = (Self.stages, exitedNames)
     func stage(_ finding: Finding) -> Int? {
-      stages.firstIndex { $0.contains(finding.problem.kind) }
+      // Silence can have other causes, but the end of a process is a cause itself.
+      if finding.problem.kind == .down, exited.isSuperset(of: finding.members) { return 0 }
+      return stages.firstIndex { $0.contains(finding.problem.kind) }
     }
     var earliest: [String: Int] = [:]
     for finding in findings {
