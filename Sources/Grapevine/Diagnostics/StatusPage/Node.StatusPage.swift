@@ -94,7 +94,8 @@ extension Node.StatusPage {
     guard !request.isProbe, !isOpen else { return nil }
     guard !isEncrypted || showsEncryptedCluster else {
       return "the cluster is encrypted and this page is not: use grapevine with --control or "
-        + "--key-file, or set statusPage.showsEncryptedCluster (--show-encrypted)"
+        + "--key-file (not for status and topics), or set statusPage.showsEncryptedCluster "
+        + "(--show-encrypted)"
     }
     switch host {
     case .address?: return nil
