@@ -23,9 +23,12 @@ enum Read: String, CaseIterable {
   /// Returns the read as a function of a counter, on a node that knows `count` synthetic members.
   func prepare(memberCount count: Int) throws -> (Int) throws -> Int {
     let node = try Self.makeNode(memberCount: count)
-    let (key, name) = (Sample.entry(1).key, Sample.id(1).name)
+    let key = Sample.entry(1).key
     switch self {
-    case .key: return { _ in node.value(of: key, member: name)?.count ?? 0 }
+    case .key:
+      // The collisions of a single name would depend on the node's random hash key.
+      let names = (1..<max(count, 2)).map { Sample.id($0).name }
+      return { node.value(of: key, member: names[$0 % names.count])?.count ?? 0 }
     case .members: return { _ in node.members.count }
     case .peers: return { _ in node.shardMembers.count }
     case .view:
