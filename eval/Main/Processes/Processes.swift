@@ -54,7 +54,10 @@ enum Processes {
   private static func failures(_ figures: JSON) -> [String] {
     var failures: [String] = []
     if let memory = figures["process_rss_bytes"], memory >= claimedMemory {
-      failures.append("a process takes \(memory.fixed(0)) bytes of memory")
+      failures.append(
+        "a process takes \(memory.fixed(0)) bytes of memory, and ckit claims 20 MB; Swift's shared "
+          + "libraries count too, unless eval is built with -c release --static-swift-stdlib"
+      )
     }
     if let count = figures["false_down"], count > 0 {
       failures.append("live members reported down: \(count.fixed(0))")
