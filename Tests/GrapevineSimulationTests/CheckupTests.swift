@@ -140,6 +140,16 @@ import Testing
     #expect(try findings(simulation) == ["down n2", "refused n2"])
   }
 
+  @Test func `a refusal from the host of a member that answers has two explanations`() throws {
+    let simulation = try formed(3)
+    let host = simulation.engine(at: 2).localEndpoint.address
+    let problem = Problem(.refused, host, cause: "it had another key")
+    simulation.mutate(1) { engine, _ in engine.supply([problem]) }
+    #expect(try findings(simulation) == ["refused \(host)"])
+    let cause = simulation.read(0) { $0.diagnosis(now: $1) }?.findings.first?.problem.cause
+    #expect(cause == "it had another key (a process beside n2, or n2 before a recent cure)")
+  }
+
   @Test func `equal problems are merged, and a long report is cut and counted`() throws {
     let simulation = try formed(3)
     let text = String(repeating: "\u{E9}", count: 1_000)
