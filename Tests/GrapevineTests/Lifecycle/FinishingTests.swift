@@ -23,6 +23,8 @@ import Testing
     for _ in 0..<Self.limit + 32 {
       _ = node.runtime.withEngine { engine, now in engine.join(listener.endpoint, now: now) }
       let stream = listener.accept()
+      // A buffer that grows takes more bytes later, so streams would stall in another order.
+      try stream.fixSendBufferOfOtherEnd(at: 32_768)
       #expect(stream.sendAll(answer))
       streams.append(stream)
       try await eventually("the engine has finished it") { node.holdings.streams == 0 }
@@ -36,6 +38,23 @@ import Testing
   }
 }
 
+extension RawStream {
+  /// Sets the size of the send buffer at the other end, which must belong to this process.
+  fileprivate func fixSendBufferOfOtherEnd(at size: CInt) throws {
+    func ends(of descriptor: CInt) -> [Endpoint?] {
+      var local = SocketAddress(Endpoint(ipv4: 0, port: 0), isIPv6: false)
+      var remote = local
+      _ = local.withMutablePointer { getsockname(descriptor, $0, $1) }
+      _ = remote.withMutablePointer { getpeername(descriptor, $0, $1) }
+      return [local.endpoint, remote.endpoint]
+    }
+    let wanted = Array(ends(of: descriptor).reversed())
+    let other = try #require((0..<getdtablesize()).first { ends(of: $0) == wanted })
+    var size = size
+    try #require(setsockopt(other, SOL_SOCKET, SO_SNDBUF, &size, 4) == 0)
+  }
+}
+
 /// A listener whose connections have small receive buffers and are never read.
 private final class DeafListener: Sendable {
   let endpoint: Endpoint
@@ -44,10 +63,8 @@ private final class DeafListener: Sendable {
   init() {
     descriptor = socket(AF_INET, CInt(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
     precondition(descriptor >= 0, "no socket to listen: errno \(errno)")
-    // Small segments keep the sender's kernel buffer small.
-    var (buffer, segment): (CInt, CInt) = (4_096, 536)
+    var buffer: CInt = 4_096
     setsockopt(descriptor, SOL_SOCKET, SO_RCVBUF, &buffer, 4)
-    setsockopt(descriptor, CInt(IPPROTO_TCP), TCP_MAXSEG, &segment, 4)
     endpoint = RawAddress.bind(descriptor, to: Endpoint(ipv4: 0x7F00_0001, port: 0))
     precondition(listen(descriptor, 16) == 0)
   }
