@@ -124,8 +124,8 @@ extension Engine {
       completeTakeover(
         names.handleStreamResult(on: id, .failure(failure), isConnected: isConnected, &node)
       )
-    case .peer, .antiEntropy, .download, .inquiries, .courier, .probe, .damping, .reachability,
-      .announcement:
+    case .download: replication.handleFailedDownload(from: session.peer, &node)
+    case .peer, .antiEntropy, .inquiries, .courier, .probe, .damping, .reachability, .announcement:
       break
     }
     if failure == .busy, session.purpose == .sync, let peer = session.peer {

@@ -33,6 +33,13 @@ extension Replication {
     }
   }
 
+  /// Gives the peer the next round's extra heartbeat, so that its digest shows what to pull.
+  ///
+  /// The answer that sent this node to a stream may have named no version.
+  func handleFailedDownload(from peer: MemberKey?, _ node: inout LocalNode) {
+    if let peer, flow.pulls.gaps.areResting { node.connections.extraPeer = peer }
+  }
+
   /// Removes a closed stream's exchange, and returns whether that exchange delivered an update.
   @discardableResult
   mutating func endSync(on id: StreamID) -> Bool { antiEntropy.endSync(on: id) }

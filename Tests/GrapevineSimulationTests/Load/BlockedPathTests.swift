@@ -97,6 +97,28 @@ import Testing
     #expect(simulation.engine(at: 2).metrics.snapshotsIn == 1)
   }
 
+  /// In one of the two cases, the writer sends heartbeats to the reader, but gets none from it.
+  @Test(arguments: [1, 2])
+  func `a large value arrives without streams or pushes although only its writer holds it`(
+    reader: Int
+  ) throws {
+    for seed in 1...Scale.pick(3, full: 50) {
+      let simulation = Simulation(seed: UInt64(seed), checking: .limits)
+      for node in 0..<3 {
+        var configuration = GossipConfiguration()
+        (configuration.push, configuration.observerCount) = (.off, 1)
+        if node == 3 - reader { configuration.remoteStateLimit = 1 }
+        simulation.add(name: "node-\(node)", configuration: configuration)
+        if node > 0 { simulation.join(node, to: 0) }
+      }
+      try simulation.run(for: .seconds(3))
+      BlockedPath.allTCP.apply(to: reader, in: simulation)
+      try simulation.update(0, large(100_000))
+      try simulation.run(for: .seconds(4))
+      #expect(simulation.member(named: "node-0", at: reader)?["small"] != nil, "\(seed)")
+    }
+  }
+
   @Test func `two halves merge although each answer between them is too large`() throws {
     let simulation = Simulation(seed: 1, checking: .limits)
     for node in 0..<6 { simulation.add(name: "host-\(node)") }

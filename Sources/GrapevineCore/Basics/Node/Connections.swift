@@ -6,7 +6,7 @@
 struct Connections: Sendable {
   /// The members that observe this node, and so get its heartbeats anyway.
   var observers: [MemberKey] = []
-  /// A member that gets a heartbeat in the next round, because contacts may not bring it updates.
+  /// A member that gets a heartbeat in the next round, because the usual peers may not suffice.
   var extraPeer: MemberKey?
   /// How long packets have recently waited inside this process, for a dial or for a thread.
   private(set) var delay: TimeAmount = .zero
