@@ -83,8 +83,11 @@ struct SizeTests {
       try await nodes[3].ask("set round \(round)", answer: "version")
       try await agree(nodes)
     }
+    // The warning needs several answers over streams, so the state may arrive before it.
     for node in nodes[..<3] {
-      #expect(node.first("log warning \(node.name): packets do not", after: start) != nil)
+      try await eventually("\(node.name) warns", within: .seconds(20)) {
+        node.first("log warning \(node.name): packets do not", after: start) != nil
+      }
     }
   }
 
