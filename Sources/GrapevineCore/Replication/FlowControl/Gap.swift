@@ -113,6 +113,13 @@ struct Gap: Sendable {
 
   mutating func recordProgress(at now: Instant) { (progress.at, failures) = (now, (0, 0)) }
 
+  /// Records how much of a parcel has arrived.
+  mutating func recordParcel(_ arrived: PieceAssembly.Prefix, at now: Instant) {
+    guard wantsParcel else { return }
+    if arrived.offset > prefix?.offset ?? 0 { recordProgress(at: now) }
+    prefix = arrived
+  }
+
   /// Records the replica's version, and returns whether that ends the gap.
   mutating func closes(at version: Version, now: Instant) -> Bool {
     guard version > progress.version else { return version >= sign.version }

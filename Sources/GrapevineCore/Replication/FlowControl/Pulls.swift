@@ -164,6 +164,8 @@ struct Pulls: Sendable {
     let isFinal = delta.flags.contains(.final)
     // Even an answer that comes too late shows that the path works.
     failures.record(peer, isSilent: false)
+    // Its pieces count too, because the end of an exchange may have ended their pull.
+    if let prefix = delta.prefix { gaps.update(prefix.key) { $0.recordParcel(prefix, at: now) } }
     guard let index = open.firstIndex(where: { $0.plan.peer == peer }),
       // A detached peer is of no older release, so its packet without a signal ends an exchange.
       delta.answer.map({ $0.sequence == open[index].sequence }) ?? !(isFinal && isPeerDetached)
