@@ -33,7 +33,7 @@ struct DownReportRuleTests {
     #expect(stage.isDown(0) == false)
     stage.push(1, about: 0, MemberStatus(incarnation: 1, state: .down))
     stage.mute(0)
-    stage.run(for: .milliseconds(1_001))
+    stage.run(for: .milliseconds(1_126))
     #expect(stage.isDown(0) == true)
   }
 
@@ -65,7 +65,8 @@ struct DownReportRuleTests {
     var reader = WireReader(PacketHeader.size..<ping.bytes.count)
     let claim = try Ping.read(ping.bytes.span, &reader).section?.claim
     #expect(ping.at == toldAt && claim?.status == Self.down)
-    stage.run(for: .milliseconds(999))
+    // The grace period, and a quarter of an interval for the ping.
+    stage.run(for: .milliseconds(1_124))
     #expect(stage.isDown(0) == false)
     stage.run(for: .milliseconds(2))
     #expect(stage.isDown(0) == true)
@@ -86,7 +87,7 @@ struct DownReportRuleTests {
     #expect(stage.claims(to: 0).isEmpty && stage.isDown(0) == false)
     stage.mute(0)
     stage.sendDelta(1, about: 0, Self.down)
-    stage.run(for: .milliseconds(1_001))
+    stage.run(for: .milliseconds(1_126))
     #expect(stage.isDown(0) == true)
   }
 

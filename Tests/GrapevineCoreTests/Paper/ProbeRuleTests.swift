@@ -235,7 +235,7 @@ struct ProbeRuleTests {
       about: gone,
       MemberStatus(state: .down)
     )
-    stage.run(for: .milliseconds(999))
+    stage.run(for: .milliseconds(1_124))
     #expect(stage.isDown(gone) == false)
     stage.silent.insert(inherited)
     stage.forget()

@@ -33,7 +33,8 @@ struct Challenges: Sendable {
     guard !pending.contains(where: { $0.key == key }),
       pending.count < node.configuration.verificationLimit
     else { return false }
-    let end = node.clock.advanced(by: grace)
+    // The member may take the whole grace period, so the ping and its ack need time of their own.
+    let end = node.clock.advanced(by: grace + Self.pingTime(node))
     let sequence = node.expectAck(for: .challenge)
     pending.append(
       Challenge(
@@ -122,9 +123,11 @@ struct Challenges: Sendable {
 
   /// Returns when to ping again, in case the ping or its ack was lost.
   private static func nextRetry(before end: Instant, _ node: LocalNode) -> Instant {
-    min(
-      end,
-      node.clock.advanced(by: max(node.interval.quarter, min(node.roundTrip, node.interval)))
-    )
+    min(end, node.clock.advanced(by: pingTime(node)))
+  }
+
+  /// Returns how long a ping and its ack may take.
+  private static func pingTime(_ node: LocalNode) -> TimeAmount {
+    max(node.interval.quarter, min(node.roundTrip, node.interval))
   }
 }

@@ -12,4 +12,13 @@ struct ChallengeTests {
     stage.run(for: .milliseconds(1_200))
     #expect(stage.isDown(0) == !isReached)
   }
+
+  @Test func `an answer at the end of the grace period has time to arrive`() {
+    var stage = Stage(4, warmUp: .seconds(1))
+    stage.silent = [0]
+    stage.answerDelay = 2 * Stage.interval + .milliseconds(20)
+    stage.push(1, about: 0, MemberStatus(state: .down))
+    stage.run(for: .milliseconds(1_200))
+    #expect(stage.isDown(0) == false)
+  }
 }
