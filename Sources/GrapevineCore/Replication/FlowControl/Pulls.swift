@@ -237,7 +237,7 @@ struct Pulls: Sendable {
     let isAvoided = { [failures] in detached.contains($0) || failures.isSilent($0) }
     for key in pull.plan.members {
       gaps.update(key) { gap in
-        if let prefix = pull.unfinished, prefix.key == key, prefix.offset > 0 || gap.wantsParcel {
+        if let prefix = pull.unfinished, prefix.key == key, prefix.offset > 0 {
           gap.prefix = prefix
         }
         gap.retry(after: outcome, of: pull.plan.peer, at: due, avoiding: isAvoided, &node)
