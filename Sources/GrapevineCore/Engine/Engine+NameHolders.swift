@@ -139,8 +139,9 @@ extension Engine {
       raiseGeneration(above: holder.generation)
       return
     }
-    if hasAnswered, !names.isEstablished(node), holder == node.id {
-      // Yield without a check, which would make the holder raise its generation needlessly.
+    if hasAnswered, node.isLeaving(node.slot) || !names.isEstablished(node) && holder == node.id {
+      // Yield without a check, which would make the holder raise its generation needlessly, or
+      // give up its name to a node that leaves.
       return yieldName(to: holder, at: claim.endpoint)
     }
     // If the holder has already answered a peer, this check only informs it of the conflict.

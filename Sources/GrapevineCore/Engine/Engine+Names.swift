@@ -75,8 +75,16 @@ extension Engine {
   }
 
   /// Starts a name check after receiving a packet whose sender has this node's own key.
+  ///
+  /// A leaving node starts no such check. If it has no peer to settle the conflict, it asks the
+  /// sender for the name, as a join does.
   mutating func checkForDuplicate(at source: Endpoint) {
     guard source != node.endpoint else { return }
+    if node.phase == .active, node.isLeaving(node.slot), node.livePeerCount == 0,
+      node.streams.outboundCount == 0
+    {
+      node.open(.sync, to: source, for: .antiEntropy)
+    }
     beginNameCheck(of: node.id, at: source, isKnownToPeers: false)
   }
 

@@ -43,6 +43,28 @@ import Testing
     #expect(simulation.isMember(1) && !simulation.isMember(2))
   }
 
+  /// Starts a leaving process and its successor, which are both alone.
+  private func startAlone(generation: UInt64) throws {
+    simulation.add(name: "web", generation: 5)
+    _ = try simulation.mutate(0) { try $0.beginLeaving(now: $1) }
+    simulation.add(name: "web", generation: generation)
+    try simulation.run(for: .seconds(5))
+  }
+
+  @Test func `it keeps the name if the leaving process joins it`() throws {
+    try startAlone(generation: 9)
+    simulation.join(0, to: 1)
+    try simulation.run(for: .seconds(5))
+    #expect(!simulation.isMember(0) && simulation.isMember(1))
+  }
+
+  @Test func `heartbeats alone settle which process keeps an identity`() throws {
+    try startAlone(generation: 5)
+    simulation.addSeeds(1, [0])
+    try simulation.run(for: .seconds(5))
+    #expect(!simulation.isMember(0) && simulation.isMember(1))
+  }
+
   @Test func `its join ends if the other process never leaves`() throws {
     try start(generation: 9, through: 0)
     var outcomes: [JoinOutcome] = []
