@@ -18,9 +18,7 @@ extension Engine {
   package mutating func streamOpened(_ id: StreamID, from port: UInt16 = 0, now: Instant) {
     tick(now)
     guard let session = node.streams.find(id), session.phase == .connecting else { return }
-    if session.owner == .probe {
-      detector.recordConnection(id, after: node.clock.since(session.progressAt), &node)
-    }
+    detector.recordConnection(session, &node)
     var payload = makeHello(session.purpose)
     if session.purpose == .liveness { payload.appendFixed(UInt64(port), size: 2) }
     node.streams.beginHandshake(payload, on: id)

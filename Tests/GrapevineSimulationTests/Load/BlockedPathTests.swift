@@ -47,6 +47,17 @@ import Testing
     try simulation.requireConvergence(within: .seconds(20))
   }
 
+  @Test func `a member without packets comes back although a stream takes three intervals`() throws
+  {
+    let simulation = try formed()
+    simulation.checksFalsePositives = false
+    simulation.conditions.latency = .fixed(.milliseconds(380))
+    BlockedPath.outboundUDP.apply(to: 2, in: simulation)
+    try simulation.run(for: .seconds(90))
+    for node in [0, 2] { try simulation.set(node, "key", "value") }
+    try simulation.requireConvergence(within: .seconds(60))
+  }
+
   @Test func `a member without packets comes back although it may open only one stream`() throws {
     var configuration = GossipConfiguration()
     configuration.outboundStreamLimit = 1

@@ -244,14 +244,20 @@ extension FailureDetector {
     timedPing.send(to: slot, &node)
   }
 
-  /// Gives probes more time if one has no ack, and its stream connects too slowly for an answer.
+  /// Gives probes and reachability checks more time if one has no ack, and its stream connects too
+  /// slowly for an answer.
   ///
   /// After an ack, a slow connection only shows that TCP has repeated a lost packet.
-  func recordConnection(_ stream: StreamID, after elapsed: TimeAmount, _ node: inout LocalNode) {
-    guard !node.configuration.sendsOverConnections, 3 * elapsed > node.responseTimeout,
-      observations.contains(where: { $0.probe?.stream == stream })
-    else { return }
-    node.pingTimes.record(elapsed, now: node.clock)
+  func recordConnection(_ session: StreamSession, _ node: inout LocalNode) {
+    let elapsed = node.clock.since(session.progressAt)
+    guard !node.configuration.sendsOverConnections, 3 * elapsed > node.responseTimeout else {
+      return
+    }
+    let lacksAck =
+      session.owner == .damping
+      ? damping.check?.waiting.contains { $0 == session.peer } == true
+      : observations.contains { $0.probe?.stream == session.id }
+    if lacksAck { node.pingTimes.record(elapsed, now: node.clock) }
   }
 
   /// Handles a probe answer that arrived over a stream, and returns whether to sync with the member
