@@ -244,20 +244,20 @@ extension FailureDetector {
     timedPing.send(to: slot, &node)
   }
 
-  /// Gives probes and reachability checks more time if one has no ack, and its stream connects too
-  /// slowly for an answer.
+  /// Gives probes and reachability checks more time if a stream connects too slowly for an answer.
   ///
-  /// After an ack, a slow connection only shows that TCP has repeated a lost packet.
+  /// It counts only while the probe has no ack, or after a check has failed. Otherwise a slow
+  /// connection only shows that TCP has repeated a lost packet.
   func recordConnection(_ session: StreamSession, _ node: inout LocalNode) {
     let elapsed = node.clock.since(session.progressAt)
     guard !node.configuration.sendsOverConnections, 3 * elapsed > node.responseTimeout else {
       return
     }
-    let lacksAck =
+    let isUnanswered =
       session.owner == .damping
-      ? damping.check?.waiting.contains { $0 == session.peer } == true
+      ? damping.isActive || damping.failedCheck != nil
       : observations.contains { $0.probe?.stream == session.id }
-    if lacksAck { node.pingTimes.record(elapsed, now: node.clock) }
+    if isUnanswered { node.pingTimes.record(elapsed, now: node.clock) }
   }
 
   /// Handles a probe answer that arrived over a stream, and returns whether to sync with the member
