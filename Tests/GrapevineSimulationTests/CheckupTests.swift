@@ -64,6 +64,16 @@ import Testing
     }
   }
 
+  @Test(arguments: [450, 480, 500, 600, 700] as [Int])
+  func `a path too long for a stream's answer counts as blocked only if it is`(delay: Int) throws {
+    let simulation = try formed(3)
+    simulation.conditions.latency = .fixed(.milliseconds(delay))
+    try simulation.run(for: .seconds(20))
+    #expect(try findings(simulation) == [])
+    BlockedPath.inboundTCP.apply(to: 2, in: simulation)
+    #expect(try findings(simulation) == ["tcp n2"])
+  }
+
   @Test func `a lossy host is found, and suspected without a checkup until it is mended`() throws {
     let simulation = try formed()
     func suspects() -> Set<String> {

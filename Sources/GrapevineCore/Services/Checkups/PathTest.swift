@@ -4,6 +4,8 @@ struct PathTest: Sendable {
   private(set) var nextDue: Instant
   let sequence: SequenceNumber
   private var streams: [(id: StreamID, peer: MemberKey)] = []
+  /// The peers whose first ack took so long that a stream, with its two round trips, can't answer.
+  private var distantPeers: [MemberKey] = []
   private var step: Int = 0
 
   /// Each member tests this many paths, and as many lead to it.
@@ -28,6 +30,10 @@ struct PathTest: Sendable {
   /// Takes the next step, and returns whether the test is over.
   mutating func advance(_ node: inout LocalNode) -> Bool {
     defer { (step, nextDue) = (step + 1, node.clock.advanced(by: Self.stepLength)) }
+    if step == Self.stepLimit / 2 - 1 {
+      distantPeers = paths.filter { $0.ackCount == 0 }.map(\.peer)
+    }
+    if step == Self.stepLimit { countDistantConnections(node) }
     if step == Self.stepLimit || step >= Self.sendingSteps && paths.allSatisfy({ $0.faults == [] })
     {
       end(&node)
@@ -50,6 +56,16 @@ struct PathTest: Sendable {
       node.send(request, sequence, to: node.members.endpoint(inSlot: slot))
     }
     return false
+  }
+
+  /// Takes a connection as proof of a path that is too long for the stream's answer.
+  ///
+  /// The peer must have sent an ack, because the kernel also accepts for a paused process.
+  private mutating func countDistantConnections(_ node: LocalNode) {
+    for (id, peer) in streams where distantPeers.contains(peer) {
+      guard let session = node.streams.find(id), session.phase != .connecting else { continue }
+      update(pathTo: peer) { if $0.ackCount > 0 { $0.carriesStreams = true } }
+    }
   }
 
   func end(_ node: inout LocalNode) {
