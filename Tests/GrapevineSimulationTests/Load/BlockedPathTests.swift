@@ -58,6 +58,16 @@ import Testing
     try simulation.requireConvergence(within: .seconds(60))
   }
 
+  @Test func `a distant member comes back although its UDP is blocked both ways`() throws {
+    let simulation = try formed()
+    simulation.checksFalsePositives = false
+    simulation.conditions.latency = .fixed(.milliseconds(400))
+    for path in [BlockedPath.inboundUDP, .outboundUDP] { path.apply(to: 2, in: simulation) }
+    try simulation.run(for: .seconds(50))
+    for node in [0, 2] { try simulation.set(node, "key", "value") }
+    try simulation.requireConvergence(within: .seconds(30))
+  }
+
   @Test func `a member without packets comes back although it may open only one stream`() throws {
     var configuration = GossipConfiguration()
     configuration.outboundStreamLimit = 1

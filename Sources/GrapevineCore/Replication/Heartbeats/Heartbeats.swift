@@ -232,10 +232,22 @@ extension Heartbeats {
       random: &node.random
     ) {
       Self.send(to: lost, &node)
+      Self.syncIfAlone(with: lost, &node)
     } else if !reconnectTargets.isEmpty, roundCount / 2 % spacing == 0 {
       reconnectCursor = (reconnectCursor + 1) % reconnectTargets.count
       Self.send(to: reconnectTargets[reconnectCursor], &node)
+      if liveCount == 1, node.members.departed.contains(where: node.members.isDown) {
+        Self.syncIfAlone(with: reconnectTargets[reconnectCursor], &node)
+      }
     }
+  }
+
+  /// Tries a stream too if this node has lost all its peers, because its UDP may be blocked.
+  private static func syncIfAlone(with endpoint: Endpoint, _ node: inout LocalNode) {
+    guard node.members.liveCount == 1, node.streams.outboundCount == 0,
+      !node.configuration.sendsOverConnections
+    else { return }
+    _ = node.open(.sync, to: endpoint, for: .antiEntropy)
   }
 
   /// Rebuilds the reconnect targets if an address or status has changed, so an idle cluster does no
