@@ -47,25 +47,44 @@ import Testing
     try simulation.requireConvergence(within: .seconds(20))
   }
 
-  @Test func `a member without packets comes back although a stream takes three intervals`() throws
-  {
-    let simulation = try formed()
+  /// Blocks a member's `paths`, and returns the node of each report that it is down.
+  private func downs(
+    blocking paths: [BlockedPath],
+    delay: Int,
+    in simulation: Simulation,
+    seconds: Int = 60
+  ) throws -> [Int] {
+    var reporters: [Int] = []
     simulation.checksFalsePositives = false
-    simulation.conditions.latency = .fixed(.milliseconds(380))
-    BlockedPath.outboundUDP.apply(to: 2, in: simulation)
-    try simulation.run(for: .seconds(90))
-    for node in [0, 2] { try simulation.set(node, "key", "value") }
-    try simulation.requireConvergence(within: .seconds(60))
+    simulation.eventHandler = {
+      if case .member(.down(let id)) = $0.event, id.name == "node-2" { reporters.append($0.node) }
+    }
+    simulation.conditions.latency = .fixed(.milliseconds(delay))
+    for path in paths { path.apply(to: 2, in: simulation) }
+    try simulation.run(for: .seconds(seconds))
+    return reporters.sorted()
   }
 
-  @Test func `a distant member comes back although its UDP is blocked both ways`() throws {
+  @Test(
+    arguments: [[BlockedPath.outboundUDP], [.inboundUDP, .outboundUDP]],
+    [130, 300, 380, 750]
+  )
+  func `a distant member without packets is down only until its distance is known`(
+    paths: [BlockedPath],
+    delay: Int
+  ) throws {
     let simulation = try formed()
-    simulation.checksFalsePositives = false
-    simulation.conditions.latency = .fixed(.milliseconds(400))
-    for path in [BlockedPath.inboundUDP, .outboundUDP] { path.apply(to: 2, in: simulation) }
-    try simulation.run(for: .seconds(50))
+    #expect(
+      try downs(blocking: paths, delay: delay, in: simulation) == (delay < 250 ? [] : [0, 1])
+    )
     for node in [0, 2] { try simulation.set(node, "key", "value") }
     try simulation.requireConvergence(within: .seconds(30))
+  }
+
+  @Test func `a random probe of a distant member without packets waits for its stream`() throws {
+    let simulation = Simulation.cluster(8, seed: 1)
+    try simulation.run(for: .seconds(3))
+    #expect(try downs(blocking: [.outboundUDP], delay: 200, in: simulation, seconds: 150) == [])
   }
 
   @Test func `a member without packets comes back although it may open only one stream`() throws {

@@ -155,6 +155,12 @@ extension Streams {
     for session in self where shouldAbort(session) { close(session.id, .abort) }
   }
 
+  /// Moves a stream's deadline to `time`, if that is later.
+  mutating func keep(_ id: StreamID, until time: Instant) {
+    guard let index = entries.firstIndex(where: { $0.session.id == id }) else { return }
+    entries[index].session.deadline = Swift.max(entries[index].session.deadline, time)
+  }
+
   private mutating func extendDeadline(_ index: Int, now: Instant) {
     entries[index].outgoing.writtenSinceProgress = 0
     entries[index].incoming.readSinceProgress = 0

@@ -183,7 +183,10 @@ extension FailureDetector {
 
   private mutating func probeByStream(_ index: Int, _ slot: Int, _ node: inout LocalNode) {
     guard node.streams.outboundCount < node.configuration.outboundStreamLimit else { return }
-    let deadline = node.clock.advanced(by: node.responseTimeout)
+    // Without packets, only this stream can show that the member was down because of its distance.
+    let isUnheard = comebacks.isUnheard(observations[index].key, node.members)
+    let longest = isUnheard ? LocalNode.roundTripLimit * node.interval : .zero
+    let deadline = node.clock.advanced(by: max(node.responseTimeout, longest))
     let stream = node.open(.ping, to: slot, for: .probe, deadline: deadline)
     observations[index].probe?.stream = stream
   }
@@ -249,15 +252,15 @@ extension FailureDetector {
   /// It counts only while the probe has no ack, or after a check has failed. Otherwise a slow
   /// connection only shows that TCP has repeated a lost packet.
   func recordConnection(_ session: StreamSession, _ node: inout LocalNode) {
-    let elapsed = node.clock.since(session.progressAt)
-    guard !node.configuration.sendsOverConnections, 3 * elapsed > node.responseTimeout else {
-      return
-    }
     let isUnanswered =
       session.owner == .damping
       ? damping.isActive || damping.failedCheck != nil
       : observations.contains { $0.probe?.stream == session.id }
-    if isUnanswered { node.pingTimes.record(elapsed, now: node.clock) }
+    guard isUnanswered, !node.configuration.sendsOverConnections else { return }
+    let elapsed = node.clock.since(session.progressAt)
+    if 3 * elapsed > node.responseTimeout { node.pingTimes.record(elapsed, now: node.clock) }
+    guard session.owner == .probe else { return }
+    node.streams.keep(session.id, until: session.progressAt.advanced(by: node.responseTimeout))
   }
 
   /// Handles a probe answer that arrived over a stream, and returns whether to sync with the member

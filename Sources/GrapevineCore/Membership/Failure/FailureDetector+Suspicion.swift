@@ -30,12 +30,20 @@ extension FailureDetector {
       // If another observer triggered this probe, wait until this node has missed a heartbeat too.
       allowedAt = max(allowedAt, observation.schedule.overdueAt(heardAt: observation.heardAt))
     }
-    // If packets recently failed to reach a live member, wait for the probe's stream as well.
-    guard let streamAnswerAt,
-      node.clock.since(streamAnswerAt) < Self.streamAnswerLifetime * node.interval,
-      let session = probe.stream.flatMap({ node.streams.find($0) })
+    guard let session = probe.stream.flatMap({ node.streams.find($0) }),
+      awaitsStream(observation, node)
     else { return allowedAt }
     return max(allowedAt, session.deadline)
+  }
+
+  /// Returns whether a probe waits for its stream, even if that ends after the probe's timeout.
+  ///
+  /// It does if packets may be blocked, or if it is a routine sample and so has time.
+  private func awaitsStream(_ observation: Observation, _ node: borrowing LocalNode) -> Bool {
+    let lifetime = Self.streamAnswerLifetime * node.interval
+    if let streamAnswerAt, node.clock.since(streamAnswerAt) < lifetime { return true }
+    if observation.isSample, massFailureStart(node.members) == nil { return true }
+    return comebacks.isUnheard(observation.key, node.members)
   }
 
   /// Suspects an observed member, and returns its key if that changed its status.
