@@ -64,7 +64,7 @@ import Testing
     }
   }
 
-  @Test(arguments: [450, 480, 500, 600, 700] as [Int])
+  @Test(arguments: [450, 480, 500, 600, 700, 850, 900] as [Int])
   func `a path too long for a stream's answer counts as blocked only if it is`(delay: Int) throws {
     let simulation = try formed(3)
     simulation.conditions.latency = .fixed(.milliseconds(delay))
@@ -148,6 +148,14 @@ import Testing
     simulation.crash(2, .process)
     simulation.mutate(1) { engine, _ in engine.supply(problems) }
     #expect(try findings(simulation) == ["down n2", "refused n2"])
+  }
+
+  @Test(arguments: [(BlockedPath.inboundUDP, "udp"), (.allTCP, "tcp"), (.largePackets, "mtu")])
+  func `an earlier stall hides no blocked path`(path: BlockedPath, kind: String) throws {
+    let simulation = try formed(3)
+    path.apply(to: 2, in: simulation)
+    simulation.mutate(2) { engine, _ in engine.supply([Problem(.stalls, cause: "it has stalled")]) }
+    #expect(try findings(simulation) == ["\(kind) n2", "stalls n2"])
   }
 
   @Test func `a refusal from the host of a member that answers has two explanations`() throws {

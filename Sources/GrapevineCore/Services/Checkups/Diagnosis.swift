@@ -143,14 +143,22 @@ package struct Diagnosis: Sendable {
       if finding.problem.kind == .down, exited.isSuperset(of: finding.members) { return 0 }
       return stages.firstIndex { $0.contains(finding.problem.kind) }
     }
-    var earliest: [String: Int] = [:]
-    for finding in findings {
-      // Different keys explain only a member that can't be reached at all.
-      guard let stage = finding.problem.kind == .encryption ? 2 : stage(finding) else { continue }
-      for name in finding.members { earliest[name] = min(stage, earliest[name] ?? .max) }
+    func earliestStages(of causes: [Finding]) -> [String: Int] {
+      let pairs = causes.flatMap { cause -> [(String, Int)] in
+        // Different keys explain only a member that can't be reached at all.
+        guard let stage = cause.problem.kind == .encryption ? 2 : stage(cause) else { return [] }
+        return cause.members.map { ($0, stage) }
+      }
+      return Dictionary(pairs, uniquingKeysWith: min)
     }
+    let ofAll = earliestStages(of: findings)
+    let withoutStalls = earliestStages(
+      of: findings.filter { ![.stalls, .tasks].contains($0.problem.kind) }
+    )
     findings.removeAll { finding in
       guard let stage = stage(finding) else { return false }
+      // A stall can lose packets, but not only those of one protocol or size.
+      let earliest = [.tcp, .udp, .mtu].contains(finding.problem.kind) ? withoutStalls : ofAll
       let parties = finding.members + finding.witnesses
       // A fault of a whole region has other causes than one of its members.
       let isLocal = parties.count <= 2 || finding.problem.kind == .unreachable && parties.count == 3

@@ -4,8 +4,8 @@ struct PathTest: Sendable {
   private(set) var nextDue: Instant
   let sequence: SequenceNumber
   private var streams: [(id: StreamID, peer: MemberKey)] = []
-  /// The peers whose first ack took so long that a stream, with its two round trips, can't answer.
-  private var distantPeers: [MemberKey] = []
+  /// The step at which each peer's first ack had arrived.
+  private var firstAckSteps: [MemberKey: Int] = [:]
   private var step: Int = 0
 
   /// Each member tests this many paths, and as many lead to it.
@@ -30,10 +30,10 @@ struct PathTest: Sendable {
   /// Takes the next step, and returns whether the test is over.
   mutating func advance(_ node: inout LocalNode) -> Bool {
     defer { (step, nextDue) = (step + 1, node.clock.advanced(by: Self.stepLength)) }
-    if step == Self.stepLimit / 2 - 1 {
-      distantPeers = paths.filter { $0.ackCount == 0 }.map(\.peer)
+    for path in paths where path.ackCount > 0 && firstAckSteps[path.peer] == nil {
+      firstAckSteps[path.peer] = step
     }
-    if step == Self.stepLimit { countDistantConnections(node) }
+    if step == Self.stepLimit { allowForDistance(node) }
     if step == Self.stepLimit || step >= Self.sendingSteps && paths.allSatisfy({ $0.faults == [] })
     {
       end(&node)
@@ -42,7 +42,7 @@ struct PathTest: Sendable {
     for index in paths.indices {
       guard let slot = node.members.slot(of: paths[index].peer) else { continue }
       if Self.dialingSteps.contains(step), !paths[index].carriesStreams {
-        let deadline = node.clock.advanced(by: Self.stepLimit * Self.stepLength)
+        let deadline = node.clock.advanced(by: 2 * Self.stepLimit * Self.stepLength)
         streams.append(
           (node.open(.ping, to: slot, for: .checkup, deadline: deadline), paths[index].peer)
         )
@@ -58,13 +58,19 @@ struct PathTest: Sendable {
     return false
   }
 
-  /// Takes a connection as proof of a path that is too long for the stream's answer.
+  /// Keeps answers that can't have arrived yet from counting as lost.
   ///
-  /// The peer must have sent an ack, because the kernel also accepts for a paused process.
-  private mutating func countDistantConnections(_ node: LocalNode) {
-    for (id, peer) in streams where distantPeers.contains(peer) {
-      guard let session = node.streams.find(id), session.phase != .connecting else { continue }
-      update(pathTo: peer) { if $0.ackCount > 0 { $0.carriesStreams = true } }
+  /// A stream's answer takes two round trips, so on a long path its connection counts. That needs
+  /// an ack, because the kernel also accepts for a paused process.
+  private mutating func allowForDistance(_ node: LocalNode) {
+    for (index, path) in paths.enumerated() {
+      guard let roundTrip = firstAckSteps[path.peer], 2 * roundTrip >= step else { continue }
+      let dueCount = (step - roundTrip + 1) * Self.pingsPerStep
+      paths[index].pingCount = min(path.pingCount, max(path.ackCount, dueCount))
+      let sessions = streams.filter { $0.peer == path.peer }.compactMap { node.streams.find($0.id) }
+      if sessions.contains(where: { $0.phase != .connecting }) {
+        paths[index].carriesStreams = true
+      }
     }
   }
 
