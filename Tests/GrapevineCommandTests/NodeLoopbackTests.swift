@@ -1,5 +1,6 @@
 import TestSupport
 import Glibc
+import Grapevine
 import GrapevineCore
 import Testing
 
@@ -277,6 +278,23 @@ extension NodeLoopbackTests {
     )
     let two = try NodeTerminal(["--bind=127.0.0.27:17947", "--interval=50ms"] + addresses)
     try await two.line("connected through \(ProcessIdentity.hostName)-17946")
+  }
+
+  @Test func `a node waits beyond its join timeout for a leaving process with its name`()
+    async throws
+  {
+    var configuration = Node.Configuration(name: "web", bind: "127.0.0.28:17946")
+    configuration.logSink = nil
+    let old = try Node(configuration)
+    defer { old.close() }
+    try old.announceLeaving()
+    let addresses = ["--join=127.0.0.28:17946", "--join=127.0.0.28:17947"]
+    let new = try NodeTerminal(
+      ["--bind=127.0.0.28:17947", "--name=web", "--join-timeout=2s"] + addresses
+    )
+    try await new.line("waiting a process with this name is still leaving")
+    old.close()
+    try await new.line("alone no other node answers at the --join addresses")
   }
 
   @Test func `a signal stops a node cleanly while it is waiting to join`() async throws {

@@ -14,6 +14,8 @@ struct Joiner: Sendable {
   enum Progress: Sendable {
     /// An address hasn't answered yet, and is being retried.
     case waiting([AddressFailure])
+    /// A leaving process still has this node's name.
+    case waitingForName
     case connected([String])
     /// No refusal outweighs the first answer.
     case accepted
@@ -87,10 +89,13 @@ extension Joiner {
 
   /// Retries one address until the join succeeds, the deadline passes, or retrying is pointless.
   ///
+  /// The timeout starts again with each answer of a leaving process that has this node's name.
+  ///
   /// - Returns: The last complete attempt; nil if the node is no longer active or the task is
   ///   cancelled.
   private func join(_ address: String, until deadline: Instant) async -> JoinAttempt? {
-    var previous: JoinAttempt?
+    var (deadline, previous): (Instant, JoinAttempt?) = (deadline, nil)
+    var hasWaitedForName = false
     while true {
       let remaining = deadline.duration(since: MachineClock.now)
       guard let attempts = try? await node.tryToJoin([address], timeout: remaining),
@@ -99,6 +104,15 @@ extension Joiner {
       guard attempt.joined.isEmpty else {
         report(.connected(attempts.joinedNames))
         return attempt
+      }
+      if !hasLivePeer, let elapsed = node.timeSinceWaitForName, elapsed < timeout {
+        let wasInterrupted = MachineClock.now >= deadline
+        deadline = MachineClock.now + (timeout - elapsed)
+        if wasInterrupted {
+          if !hasWaitedForName { report(.waitingForName) }
+          hasWaitedForName = true
+          continue
+        }
       }
       // Prefer the previous attempt if the deadline interrupted this one. An interrupted attempt
       // may not have detected that the address is the node's own.

@@ -176,6 +176,8 @@ extension NodeSession {
     case .waiting(let failures):
       guard state.withLock({ !$0.isConnected && !$0.isLeaving }) else { return }
       emit(SessionLine("waiting", failures, last: ["retrying for \(options.joinTimeout.text)"]))
+    case .waitingForName:
+      emit(SessionLine("waiting", [], first: ["a process with this name is still leaving"]))
     case .unreached(let failures): emit(SessionLine("unreached", failures))
     }
   }

@@ -102,6 +102,7 @@ extension Engine {
     joins.retry(index, at: node.clock.advanced(by: node.randomRetryDelay), wasAnswered: true)
     guard node.clock.since(node.startedAt) < NameHolder.leaveLimit else { return }
     joins.extendDeadline(index, node)
+    names.waitedAt = node.clock
     // The cluster exists, so this node must not take its locks meanwhile.
     if locks.grace.isNew { locks.beginGrace(&node) }
   }

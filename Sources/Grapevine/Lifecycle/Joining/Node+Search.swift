@@ -9,6 +9,11 @@ extension Node {
     runtime.inspectEngine { engine, _ in engine.searchObstacle }
   }
 
+  /// How long ago a join last had to wait for a leaving process with this node's name.
+  package var timeSinceWaitForName: Duration? {
+    runtime.inspectEngine { engine, now in engine.timeSinceWaitForName(now: now) }
+  }
+
   /// The last failure of each seed, while the node is alone.
   package var seedFailures: [AddressFailure] { seedRefresher.failures }
 

@@ -15,6 +15,8 @@ struct Names: Sendable {
   private(set) var check: NameCheck?
   /// The leaving process for whose name this node waits.
   var predecessor: MemberKey?
+  /// When a join was last extended because the predecessor still had the name.
+  var waitedAt: Instant?
   private var acceptance = Acceptance.none
   /// How often this node has raised its generation.
   ///
