@@ -78,7 +78,7 @@ public struct GossipMetrics: Sendable, Hashable, Codable {
   public var challengesOut = 0
   /// Times that a member refuted a report that it is down while this node was checking the report.
   public var challengesRefuted = 0
-  /// Times that this process did not run for an interval or longer.
+  /// Times that this process woke up an interval or more too late.
   public var pauses = 0
   /// Replication and lock requests sent, including those relayed for other members.
   public var requestsOut = 0

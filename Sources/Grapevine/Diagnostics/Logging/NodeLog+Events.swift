@@ -33,7 +33,7 @@ extension NodeLog {
       append(.warning, "the process did not run for a while", ["duration": duration.readable])
       let problem = Problem(
         .stalls,
-        cause: "the process has stalled, last for \(duration.readable)"
+        cause: "the process has stalled, last for at least \(duration.readable)"
       )
       problems.record(problem, duration >= .seconds(3) ? .recurring : .repeated)
     case .superseded(let winner, let address):

@@ -145,7 +145,7 @@ extension NodeMetrics {
     )
     list.counter(
       "grapevine_pauses_total",
-      "Times that this process did not run for an interval.",
+      "Times that this process woke up an interval or more too late.",
       counters.pauses
     )
   }
