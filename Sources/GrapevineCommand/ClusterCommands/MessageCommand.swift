@@ -38,24 +38,12 @@ struct MessageCommand: Sendable {
     try node.broadcast(topic, payload)
     let isDelivered = await node.waitForDelivery(atMost: timeout)
     try Task.checkCancellation()
-    let laggards = node.laggards(on: topic)
-    var old: [String] = []
-    // A member that answers pings, but no request about the message, has no messages at all.
-    for (id, silence) in laggards {
-      guard silence >= .seconds(2),
-        (try? await node.reachabilityInTurn(of: id.name))?.isFull == true,
-        node.laggards(on: topic).contains(where: { $0.id == id && $0.silence > .zero })
-      else { break }
-      old.append(ByteText.word(id.name))
-    }
-    guard old.count == laggards.count, isDelivered || !old.isEmpty else {
-      let names = laggards.dropFirst(old.count).map { ByteText.word($0.id.name) }.sorted()
+    let laggards: [MemberID] = node.laggards(on: topic).map(\.id)
+    guard isDelivered, laggards.isEmpty else {
+      let names = laggards.map { ByteText.word($0.name) }.sorted()
       let subject = names.isEmpty ? "some members" : names.joined(separator: ", ")
       let time = isDelivered ? "" : " within \(timeout.text)"
       throw CommandError("\(subject) did not acknowledge the message\(time): try grapevine doctor")
-    }
-    for name in old {
-      session.diagnose(Diagnostics.warningPrefix + "\(name) takes no messages, as in 0.1.0\n")
     }
     let lost = node.memberSummaries.filter { $0.isDown && audience.contains($0.id) }
     for name in lost.map({ ByteText.word($0.name) }) {
@@ -63,7 +51,7 @@ struct MessageCommand: Sendable {
         Diagnostics.warningPrefix + "\(name) has gone down, and may lack the message\n"
       )
     }
-    let count = audience.count - lost.count - old.count
+    let count = audience.count - lost.count
     let text = "\(NumberText.bytes(payload.count)) reached \(count) member\(count == 1 ? "" : "s")"
     let fields: JSON = ["size": payload.count, "count": count]
     try session.print(SessionLine("broadcast", topic: topic, text, fields))

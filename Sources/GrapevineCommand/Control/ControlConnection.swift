@@ -183,7 +183,7 @@ extension ControlConnection {
       settledAt: session.start + session.options.joinTimeout,
       needsPeer: session.hasMissedSeeds,
       previous: (counts.first ?? 0, counts.dropFirst().first ?? 0),
-      reportRemoteCount: { [self] in if counts.count > 1 { reply(.members, "\($0)") } }
+      reportRemoteCount: { [self] in reply(.members, "\($0)") }
     )
     let task = startTask { [self] in
       try await lists.follow(write) { [self] in

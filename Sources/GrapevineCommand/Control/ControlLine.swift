@@ -12,7 +12,7 @@ struct ControlLine: Sendable {
     case problem
     // Replies. `part` continues in the next line, so that no line is long.
     case part, output, diagnostic, exit
-    // A number that a watcher hands to the node's next instance; watchers of 0.4.0 don't get it.
+    // A number that a watcher hands to the node's next instance.
     case members
   }
 

@@ -66,8 +66,7 @@ struct Query: Sendable {
         "status",
         as: AnswerText.status
       )
-    case .topics:
-      try show(getIfSupported("/topics", "topics", page), "topics", as: AnswerText.topics)
+    case .topics: try show(page.get("/topics", having: "topics"), "topics", as: AnswerText.topics)
     case .locks:
       try show(locks(page), "locks") { AnswerText.locks($0, listsAll: options.ring != nil) }
     case .get where operands.count == 1: try show(member(page), "show", as: AnswerText.member)
@@ -89,7 +88,7 @@ struct Query: Sendable {
   }
 
   private func diagnosis(_ page: any PageSource) throws -> JSON {
-    var answer = try getIfSupported("/doctor", "checkup", page)
+    var answer = try page.get("/doctor", having: "checkup")
     let deadline = MachineClock.now + (options.timeout + .seconds(20))
     while !answer.isTrue("complete") {
       guard MachineClock.now < deadline else {
@@ -114,21 +113,6 @@ struct Query: Sendable {
     }
   }
 
-  /// Fetches a path that only newer releases serve, and throws if the node runs an older release.
-  private func getIfSupported(_ path: String, _ field: String, _ page: any PageSource) throws
-    -> JSON
-  {
-    if let answer = try page.find(path, having: field) { return answer }
-    _ = try page.get("/status", having: "fingerprint")
-    throw Self.outdatedError(page)
-  }
-
-  private static func outdatedError(_ page: any PageSource) -> CommandError {
-    CommandError(
-      "\(page.displayName) runs an earlier release, which can't answer this: ask another node"
-    )
-  }
-
   private func members(_ page: any PageSource) throws -> JSON {
     let filters =
       options.states.map { "state=\($0)" }
@@ -137,12 +121,11 @@ struct Query: Sendable {
       "/members?\(filters.joined(separator: "&"))",
       having: "members"
     )
-    guard filters.isEmpty || answer.isTrue("filtered") else { throw Self.outdatedError(page) }
     return answer.filtering("members") { client != nil || !$0.isTrue("self") }
   }
 
   private func locks(_ page: any PageSource) throws -> JSON {
-    let all = try getIfSupported("/locks", "rings", page)
+    let all = try page.get("/locks", having: "rings")
     guard let name = options.ring else { return all }
     let answer = all.filtering("rings") {
       ["name", "election", "id"].map($0.string).contains(name)
