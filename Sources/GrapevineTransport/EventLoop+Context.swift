@@ -19,7 +19,7 @@ extension EventLoop {
     @exclusivity(unchecked) private var slots: [Slot] = []
     private var freeSlots: [Int] = []
     @exclusivity(unchecked) private var clients: [ClientID: Client] = [:]
-    @exclusivity(unchecked) private var deadlines = DeadlineHeap()
+    @exclusivity(unchecked) private var deadlines: Deadlines = Deadlines()
 
     private struct Slot {
       var generation: UInt32 = 0
@@ -47,8 +47,7 @@ extension EventLoop {
 extension EventLoop.Context {
   /// Sets or replaces the client's deadline; `never` clears it.
   package func setDeadline(_ deadline: Instant, for client: ClientID) {
-    guard deadlines.begins(with: client) || clients[client] != nil else { return }
-    deadlines.set(deadline, for: client)
+    if clients[client] != nil { deadlines.set(deadline, for: client.rawValue) }
   }
 
   /// Registers a client's socket; `source` is a token that identifies the socket in callbacks.
@@ -125,7 +124,7 @@ extension EventLoop.Context {
 // MARK: Called by the loop's thread
 extension EventLoop.Context {
   var clientCount: Int { clients.count }
-  var earliestDeadline: Instant { deadlines.earliest }
+  var earliestDeadline: Instant { deadlines.earliest() }
 
   func add(_ client: any EventLoopClient, as id: ClientID) throws(SystemError) {
     clients[id] = Client(client: client)
@@ -149,8 +148,8 @@ extension EventLoop.Context {
 
   /// Calls the client with the earliest expired deadline; returns false if none has expired.
   func fireDeadline(at now: Instant) -> Bool {
-    guard let id = deadlines.removeDue(at: now) else { return false }
-    clients[id]?.client.deadlineReached(in: self)
+    guard let number = deadlines.popDue(at: now) else { return false }
+    clients[ClientID(rawValue: number)]?.client.deadlineReached(in: self)
     return true
   }
 
@@ -165,7 +164,7 @@ extension EventLoop.Context {
 
   private func removeRecord(_ id: ClientID) {
     let record = clients.removeValue(forKey: id)
-    deadlines.set(.never, for: id)
+    deadlines.set(.never, for: id.rawValue)
     precondition(
       record?.registrationCount == 0,
       "a client left and forgot to end its registrations"

@@ -122,7 +122,7 @@ extension EventLoop {
     /// Whether the thread is blocked or about to block, and so must be woken through `wakeUp`.
     private let isAsleep = Atomic<Bool>(false)
     private let threadID = Atomic<UInt>(0)
-    private let nextClientID = Atomic<UInt64>(0)
+    private let nextClientID = Atomic<Int>(0)
 
     static let wakeUpRegistration = RegistrationID(rawValue: .max)
     static let timerRegistration = RegistrationID(rawValue: .max - 1)

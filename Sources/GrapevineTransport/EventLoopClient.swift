@@ -1,8 +1,8 @@
 /// Identifies a client within one event loop; IDs are never reused.
 package struct ClientID: Hashable, Sendable {
-  package let rawValue: UInt64
+  package let rawValue: Int
 
-  package init(rawValue: UInt64) {
+  package init(rawValue: Int) {
     self.rawValue = rawValue
   }
 }

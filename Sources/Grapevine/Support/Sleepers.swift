@@ -7,9 +7,9 @@ package import GrapevineTransport
 /// cancelled long before.
 package final class Sleepers: EventLoopClient {
   private struct State {
-    var deadlines = DeadlineHeap()
-    var promises: [ClientID: Promise<Void>] = [:]
-    var lastNumber: UInt64 = 0
+    var deadlines: Deadlines = Deadlines()
+    var promises: [Int: Promise<Void>] = [:]
+    var lastID: Int = 0
     /// This object's own client ID on the event loop.
     var client: ClientID?
   }
@@ -21,18 +21,18 @@ package final class Sleepers: EventLoopClient {
   /// Schedules `promise` to be fulfilled at `deadline`.
   ///
   /// `isFirst` is true if `deadline` is earlier than all other deadlines.
-  func add(_ promise: Promise<Void>, until deadline: Instant) -> (id: ClientID, isFirst: Bool) {
+  func add(_ promise: Promise<Void>, until deadline: Instant) -> (id: Int, isFirst: Bool) {
     state.withLock { state in
-      state.lastNumber += 1
-      let id = ClientID(rawValue: state.lastNumber)
-      let isFirst = deadline < state.deadlines.earliest
+      state.lastID += 1
+      let id = state.lastID
+      let isFirst = deadline < state.deadlines.earliest()
       state.deadlines.set(deadline, for: id)
       state.promises[id] = promise
       return (id, isFirst)
     }
   }
 
-  func remove(_ id: ClientID) {
+  func remove(_ id: Int) {
     state.withLock { state in
       state.deadlines.set(.never, for: id)
       state.promises[id] = nil
@@ -43,11 +43,11 @@ package final class Sleepers: EventLoopClient {
     let now = MonotonicClock.now()
     let due = state.withLock { state in
       var due: [Promise<Void>] = []
-      while let id = state.deadlines.removeDue(at: now) {
+      while let id = state.deadlines.popDue(at: now) {
         if let promise = state.promises.removeValue(forKey: id) { due.append(promise) }
       }
       if let client = state.client {
-        context.setDeadline(state.deadlines.earliest, for: client)
+        context.setDeadline(state.deadlines.earliest(), for: client)
       }
       return due
     }

@@ -29,16 +29,16 @@ package struct Deadlines: Sendable {
     }
   }
 
+  /// Returns the earliest deadline, which is later than ``next`` if that one has been replaced.
+  package mutating func earliest() -> Instant {
+    while let timer = timers.min, deadlines[timer.item] != timer.dueAt { _ = timers.popMin() }
+    return next
+  }
+
   /// Removes and returns the item with the earliest deadline, if that has passed.
   package mutating func popDue(at now: Instant) -> Int? {
-    while let timer = timers.min {
-      let isCurrent = deadlines[timer.item] == timer.dueAt
-      if isCurrent, timer.dueAt > now { break }
-      _ = timers.popMin()
-      guard isCurrent else { continue }
-      deadlines[timer.item] = nil
-      return timer.item
-    }
-    return nil
+    guard earliest() <= now, let timer = timers.popMin() else { return nil }
+    deadlines[timer.item] = nil
+    return timer.item
   }
 }
