@@ -1,9 +1,11 @@
 internal import CGrapevineLinux
 internal import Glibc
 
-/// Starts POSIX threads for work that may block.
-package enum NativeThread {
-  /// Starts a detached thread that runs `body` and exits.
+/// A POSIX thread for work that may block.
+package struct NativeThread: ~Copyable {
+  private let thread: pthread_t
+
+  /// Starts a thread that runs `body` and exits; the caller must ``join()`` it.
   ///
   /// The thread blocks all signals except faults and `SIGPROF`, so the program's other signal
   /// handlers run only on the program's own threads.
@@ -12,20 +14,7 @@ package enum NativeThread {
   ///   - name: The thread's name in debuggers, truncated to 15 bytes.
   ///   - body: The closure to run.
   /// - Throws: A system error if the thread can't be created.
-  package static func start(
-    name: String,
-    _ body: @escaping @Sendable () -> Void
-  ) throws(SystemError) {
-    let start = Unmanaged.passRetained(ThreadStart(name: name, body: body))
-    do {
-      try create(start.toOpaque())
-    } catch {
-      start.release()
-      throw error
-    }
-  }
-
-  private static func create(_ argument: UnsafeMutableRawPointer) throws(SystemError) {
+  package init(name: String, _ body: @escaping @Sendable () -> Void) throws(SystemError) {
     var blocked = sigset_t()
     var previousMask = sigset_t()
     sigfillset(&blocked)
@@ -36,10 +25,25 @@ package enum NativeThread {
     pthread_sigmask(SIG_SETMASK, &blocked, &previousMask)
     defer { pthread_sigmask(SIG_SETMASK, &previousMask, nil) }
     var thread = pthread_t()
-    let code = pthread_create(&thread, nil, runThread, argument)
-    guard code == 0 else { throw SystemError(code: code, operation: "pthread_create") }
-    pthread_detach(thread)
+    let start = Unmanaged.passRetained(ThreadStart(name: name, body: body))
+    let code = pthread_create(&thread, nil, runThread, start.toOpaque())
+    guard code == 0 else {
+      start.release()
+      throw SystemError(code: code, operation: "pthread_create")
+    }
+    self.thread = thread
   }
+
+  /// Starts a detached thread, which nobody joins.
+  package static func start(
+    name: String,
+    _ body: @escaping @Sendable () -> Void
+  ) throws(SystemError) {
+    pthread_detach(try NativeThread(name: name, body).thread)
+  }
+
+  /// Waits until the thread has finished.
+  package consuming func join() { pthread_join(thread, nil) }
 
   /// The calling thread's ID, which is unique among running threads.
   package static var currentID: UInt { UInt(pthread_self()) }

@@ -1,5 +1,6 @@
 import TestSupport
 import GrapevineCore
+import GrapevineTransport
 import Testing
 
 @testable import EvalScenarios
@@ -117,7 +118,7 @@ import Testing
   @Test func `allocations on other threads count when they are credited to the benchmark`() throws {
     let benchmark = Benchmark("test", times: 4) {
       { count in
-        let thread = try WorkerThread {
+        let thread = try NativeThread(name: "bench") {
           AllocationCount.credit {
             for _ in 0..<count {
               Benchmark.blackHole([UInt8](unsafeUninitializedCapacity: 968) { $1 = 1 }.count)

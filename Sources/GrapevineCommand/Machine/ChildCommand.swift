@@ -166,10 +166,9 @@ struct ChildCommand: Sendable {
     return try await withTaskCancellationHandler {
       try await withCheckedThrowingContinuation { continuation in
         do {
-          try WorkerThread {
+          try NativeThread.start(name: "child") {
             continuation.resume(returning: Self.wait(supervisor, control, output: collect(control)))
           }
-          .detach()
         } catch {
           control.killCommand()
           _ = Self.wait(supervisor, control, output: [])

@@ -2,6 +2,7 @@ internal import EvalScenarios
 internal import Grapevine
 internal import GrapevineCommandLine
 internal import GrapevineCore
+internal import GrapevineTransport
 
 // Benchmarks of a real node and real sockets, including their threads.
 extension Benchmark {
@@ -60,7 +61,7 @@ extension Benchmark {
   /// Runs `body` on `count` threads, counts their allocations, and waits for them.
   private static func onThreads(_ count: Int, _ body: @escaping @Sendable (Int) -> Void) throws {
     guard count > 0 else { return }
-    let thread = try WorkerThread { AllocationCount.credit { body(count - 1) } }
+    let thread = try NativeThread(name: "bench") { AllocationCount.credit { body(count - 1) } }
     try onThreads(count - 1, body)
     thread.join()
   }

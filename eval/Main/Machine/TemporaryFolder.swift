@@ -50,7 +50,7 @@ extension TemporaryFolder {
   /// cleanup isn't async-signal-safe.
   static func removeAllOnSignal() throws {
     let signals = StopSignals()
-    _ = try WorkerThread {
+    try NativeThread.start(name: "signals") {
       let signal = signals.next()
       paths.withLock { paths in
         for path in paths { remove(path) }

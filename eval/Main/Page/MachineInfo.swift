@@ -5,11 +5,14 @@ internal import GrapevineCore
 
 /// Collects the date, commit and machine details for the header of the HTML report.
 enum MachineInfo {
+  /// The number of online processors.
+  static var processorCount: Int { max(1, Int(sysconf(CInt(_SC_NPROCESSORS_ONLN)))) }
+
   /// The labeled details of this machine and the current time.
   static var rows: [(String, String)] {
     let model = procFields("model name", in: try? readFile("/proc/cpuinfo")).prefix(1)
     let memory = Double(procSize("MemTotal", in: "/proc/meminfo")) / 0x1p30
-    var parts = ["\(WorkerThread.processorCount) processors"]
+    var parts = ["\(processorCount) processors"]
     parts += model.map { $0.joined(separator: " ") }
     if memory > 0 { parts.append("\(memory.fixed(0)) GiB") }
     let kernel = try? "Linux \(readFile("/proc/sys/kernel/osrelease").trimmed)"

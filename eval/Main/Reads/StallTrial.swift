@@ -85,7 +85,7 @@ struct StallTrial {
 
   private func longestWait(at nodes: [Node], during work: () throws -> Void) throws -> Duration {
     let state: Locked<(longest: Duration, isDone: Bool)> = Locked((.zero, false))
-    let reader = try WorkerThread {
+    let reader = try NativeThread(name: "reader") {
       while !state.withLock({ $0.isDone }) {
         for node in nodes {
           let used = processorTime(of: 0)
