@@ -24,7 +24,7 @@ import Testing
     ("delete role", .delete(key: "role")), ("members", .members), ("metrics", .metrics),
     ("show web-1", .show(name: "web-1", key: nil)),
     ("show \"a b\" role", .show(name: "a b", key: "role")), ("leave", .leave), ("quit", .leave),
-    ("exit", .leave), ("help", .help), ("?", .help),
+    ("exit", .leave), ("help", .help), ("?", .help), ("\u{feff}members\r", .members),
   ])
   func `a line is parsed into its instruction`(line: String, instruction: Instruction) throws {
     #expect(try Instruction(line: line.utf8) == instruction)
@@ -33,8 +33,8 @@ import Testing
   private static let escaped: [UInt8] =
     [32, 10, 9, 34, 92, 0, 255] + Array("🐘".utf8) + [32]
 
-  @Test(arguments: ["", "  ", "\t\r"])
-  func `a blank line is ignored`(line: String) throws {
+  @Test(arguments: ["", "  ", "\t\r", "\u{feff}", "\u{feff}# a comment"])
+  func `a blank line or a comment is ignored`(line: String) throws {
     #expect(try Instruction(line: line.utf8) == nil)
   }
 
@@ -43,6 +43,12 @@ import Testing
     #expect(try Instruction(line: line) == .set(key: "k", value: [0xFF, 0x20, 0xFE]))
     let wrong: [UInt8] = Array("set ".utf8) + [0xFF, 0x20, 1]
     #expect(throws: UsageError.self) { try Instruction(line: wrong) }
+  }
+
+  @Test func `a command in another encoding is rejected as not UTF-8`() {
+    let line: [UInt8] = [0xFF, 0xFE] + "help".utf8.flatMap { [$0, 0] }
+    let error = #expect(throws: UsageError.self) { try Instruction(line: line) }
+    #expect(error?.description.contains("is not UTF-8") == true)
   }
 
   @Test(arguments: [

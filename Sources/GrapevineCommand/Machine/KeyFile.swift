@@ -19,11 +19,12 @@ internal import GrapevineCommandLine
       let bytes = try readBytes(path, atMost: Self.sizeLimit)
       let failure = "the key file “\(Argument(path))” can't be used"
       (keys, keyring) = try CommandError.explaining(failure) {
-        let lines = try TextEncoding.read(bytes)
+        let lines = try String(fileContent: bytes)
           .split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+          .map { line in String(line.prefix { $0 != "#" }).trimmed }
         var seen: Set<SealingKeyID> = []
-        let keys = try zip(1..., lines.map { $0.prefix { $0 != "#" } })
-          .filter { !$1.allSatisfy(\.isWhitespace) }
+        let keys = try zip(1..., lines)
+          .filter { !$1.isEmpty }
           .map { number, text in
             try CommandError.explaining("line \(number)") { try SealingKey(hexadecimal: text) }
           }

@@ -1,5 +1,3 @@
-internal import GrapevineCommandLine
-
 /// Splits standard input into lines that end with LF, CR or CRLF.
 struct InputLines: Sendable {
   /// The maximum line length in bytes.
@@ -11,14 +9,10 @@ struct InputLines: Sendable {
   enum Line: Sendable, Equatable {
     case complete([UInt8])
     case tooLong
-    /// The input is UTF-16, so all of it is ignored.
-    case utf16
   }
 
   private var partialLine: [UInt8] = []
   private var isSkipping = false
-  private var isFirstLine = true
-  private var isUTF16 = false
 
   /// Consumes `bytes` and returns the lines that they complete.
   mutating func consume(_ bytes: ArraySlice<UInt8>) -> [Line] {
@@ -40,21 +34,8 @@ struct InputLines: Sendable {
 
   /// Ends the current line and returns it; nil if it is empty.
   mutating func finish() -> Line? {
-    defer {
-      partialLine = []
-      isSkipping = false
-      isFirstLine = false
-    }
-    guard !isUTF16 else { return nil }
+    defer { (partialLine, isSkipping) = ([], false) }
     if isSkipping || partialLine.count > Self.limit { return .tooLong }
-    // Standard input may be a redirected file, in UTF-16 or with a byte-order mark.
-    if isFirstLine, TextEncoding.isUTF16(partialLine) {
-      isUTF16 = true
-      return .utf16
-    }
-    if isFirstLine, partialLine.starts(with: TextEncoding.byteOrderMark) {
-      partialLine.removeFirst(TextEncoding.byteOrderMark.count)
-    }
     return partialLine.isEmpty ? nil : .complete(partialLine)
   }
 }

@@ -43,8 +43,7 @@ extension Instruction {
   /// - Throws: ``UsageError``, which describes the expected syntax.
   init?(line: some Sequence<UInt8>) throws {
     var words = LineWords(line)
-    guard !words.isAtComment, let bytes = try words.next() else { return nil }
-    let verb = ByteText.formatted(bytes, limit: 60)
+    guard !words.isAtComment, let verb = try words.optionalText() else { return nil }
     switch verb {
     case "set":
       let key = try words.requiredText("a key and a value", "set role web")
@@ -82,7 +81,7 @@ extension Instruction {
     case "prometheus": self = .prometheus
     case "leave", "quit", "exit": self = .leave
     case "help", "?": self = .help
-    default: throw UsageError(unknown: "command", verb, among: Self.names)
+    default: throw UsageError(unknown: "command", "\(Argument(verb))", among: Self.names)
     }
     if !words.isAtComment, let extra = try words.next() {
       throw UsageError("unexpected “\(ByteText.formatted(extra, limit: 60))” at the end of \(verb)")
@@ -116,7 +115,7 @@ extension LineWords {
     guard let word = try next() else { return nil }
     guard let text = String(validating: word, as: UTF8.self) else {
       throw UsageError(
-        "“\(ByteText.formatted(word, limit: 60))” is not UTF-8: names and keys must be"
+        "“\(ByteText.formatted(word, limit: 60))” is not UTF-8: commands, names and keys must be"
       )
     }
     return text

@@ -42,8 +42,6 @@ final class Interpreter: Sendable {
       switch line {
       case .tooLong:
         throw UsageError("the line was ignored: it has more than \(InputLines.limit) bytes")
-      case .utf16:
-        throw UsageError("the input was ignored: it is UTF-16 and must be UTF-8")
       case .complete(let bytes):
         guard let instruction = try Instruction(line: bytes) else { return }
         try willRun(instruction)

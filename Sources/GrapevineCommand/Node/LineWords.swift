@@ -8,6 +8,8 @@ struct LineWords: Sendable {
 
   init(_ line: some Sequence<UInt8>) {
     remaining = Array(line)[...]
+    // Some editors begin a file with a byte-order mark.
+    remaining.trimPrefix("\u{feff}".utf8)
     while let last = remaining.last, Self.isBlank(last) { remaining.removeLast() }
   }
 

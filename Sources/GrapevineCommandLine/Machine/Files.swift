@@ -124,6 +124,16 @@ package func writeAll(_ descriptor: CInt, _ bytes: [UInt8]) -> CInt? {
   return nil
 }
 
+extension String {
+  /// Decodes a file that a user has written.
+  package init(fileContent bytes: [UInt8]) throws {
+    guard let text = String(validating: bytes, as: UTF8.self) else {
+      throw CommandError("it is not UTF-8: it must be saved as UTF-8")
+    }
+    self = text
+  }
+}
+
 /// Reads a file as UTF-8 text.
 package func readFile(_ path: String) throws -> String {
   String(decoding: try readBytes(path), as: UTF8.self)

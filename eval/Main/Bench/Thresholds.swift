@@ -1,6 +1,7 @@
 internal import EvalScenarios
 internal import GrapevineCommand
 internal import GrapevineCommandLine
+internal import GrapevineCore
 
 /// Checks benchmark results against the per-operation limits recorded by an earlier run.
 struct Thresholds: Sendable {
@@ -14,7 +15,7 @@ struct Thresholds: Sendable {
   ///
   /// - Throws: ``CommandError`` if the file is malformed or is from another kind of build.
   init(file: [UInt8]) throws {
-    let json = try JSON(text: TextEncoding.read(file))
+    let json = try JSON(text: String(fileContent: file).trimmed)
     guard case .object = json else { throw CommandError("it isn't a JSON object") }
     guard case .string(let build) = json.member("build") else {
       throw CommandError("it has no “build”")
