@@ -183,7 +183,7 @@ import Testing
     ]
     for answer in answers {
       #expect(answer.contains("[2J"))
-      #expect(answer.unicodeScalars.allSatisfy { $0 == "\n" || ByteText.isPrintable($0) })
+      #expect(answer.unicodeScalars.allSatisfy { $0 == "\n" || $0.isPrintable })
     }
   }
 

@@ -1,4 +1,5 @@
 internal import GrapevineCommandLine
+internal import GrapevineCore
 
 /// Formats untrusted bytes for a terminal, quoting and escaping anything that is not plain text.
 ///
@@ -9,53 +10,27 @@ enum ByteText {
   ///
   /// Pass `totalSize` if `bytes` is only a prefix of the value.
   static func formatted(_ bytes: [UInt8], limit: Int = .max, totalSize: Int? = nil) -> String {
+    let (escaped, shownSize) = bytes.escaped(limit: limit, where: needsEscapeInQuotes)
     let blank = UInt8(ascii: " ")
-    var isPlain = ![nil, UInt8(ascii: "\""), blank].contains(bytes.first) && bytes.last != blank
-    var text = ""
-    var offset = 0
-    var parser = Unicode.UTF8.ForwardParser()
-    var iterator = bytes.makeIterator()
-    reading: for _ in 0..<limit {
-      switch parser.parseScalar(from: &iterator) {
-      case .valid(let encoded):
-        let scalar = Unicode.UTF8.decode(encoded)
-        offset += encoded.count
-        isPlain = isPlain && isPrintable(scalar)
-        text += isPrintable(scalar) ? escapingQuotes("\(scalar)") : escaped(scalar)
-      case .error(let length):
-        isPlain = false
-        text += bytes[offset..<offset + length].map(\.escaped).joined()
-        offset += length
-      case .emptyInput: break reading
-      }
+    var text = "\"\(escaped)\""
+    if ![nil, UInt8(ascii: "\""), blank].contains(bytes.first), bytes.last != blank,
+      let plain = String(validating: bytes[..<shownSize], as: UTF8.self),
+      plain.unicodeScalars.allSatisfy(\.isPrintable)
+    {
+      text = plain
     }
-    let result = isPlain ? String(decoding: bytes[..<offset], as: UTF8.self) : "\"\(text)\""
     let size = totalSize ?? bytes.count
-    return offset < size ? "\(result)… (\(NumberText.bytes(size)))" : result
+    return shownSize < size ? "\(text)… (\(NumberText.bytes(size)))" : text
   }
 
   /// Formats a name or key as a single word, quoting it if it contains whitespace.
   static func word(_ text: String) -> String {
-    let result = formatted(Array(text.utf8))
-    return result == text && text.contains(where: \.isWhitespace)
-      ? "\"\(escapingQuotes(text))\"" : result
+    guard text.contains(where: \.isWhitespace) else { return formatted(Array(text.utf8)) }
+    return "\"\(text.utf8.escaped(where: needsEscapeInQuotes).text)\""
   }
 
-  private static func escapingQuotes(_ text: String) -> String {
-    text.reduce(into: "") { $0 += $1 == "\"" || $1 == "\\" ? "\\\($1)" : "\($1)" }
-  }
-
-  static func isPrintable(_ scalar: Unicode.Scalar) -> Bool {
-    switch scalar.properties.generalCategory {
-    case .control, .format, .surrogate, .privateUse, .unassigned, .lineSeparator,
-      .paragraphSeparator:
-      false
-    default: true
-    }
-  }
-
-  private static func escaped(_ scalar: Unicode.Scalar) -> String {
-    ["\n": "\\n", "\r": "\\r", "\t": "\\t"][scalar] ?? "\\u{\(String(scalar.value, radix: 16))}"
+  private static func needsEscapeInQuotes(_ scalar: Unicode.Scalar) -> Bool {
+    !scalar.isPrintable || scalar == "\"" || scalar == "\\"
   }
 }
 

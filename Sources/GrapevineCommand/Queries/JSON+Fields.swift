@@ -1,4 +1,5 @@
 internal import GrapevineCommandLine
+internal import GrapevineCore
 
 // Lenient accessors for status page responses, whose fields may be missing or have the wrong type.
 extension JSON {
@@ -38,7 +39,7 @@ extension JSON {
   /// This includes characters that JSON doesn't require to be escaped.
   var printableLine: String {
     line.unicodeScalars.reduce(into: "") { text, scalar in
-      guard !ByteText.isPrintable(scalar) else { return text.unicodeScalars.append(scalar) }
+      guard !scalar.isPrintable else { return text.unicodeScalars.append(scalar) }
       for unit in scalar.utf16 {
         text += "\\u" + String(unit, radix: 16).rightAligned(to: 4, with: "0")
       }

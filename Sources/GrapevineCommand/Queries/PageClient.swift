@@ -35,7 +35,7 @@ extension PageClient {
 
   /// Percent-encodes every byte of `text` for use in a URL.
   static func percentEncoded(_ text: String) -> String {
-    text.utf8.map { "%" + String($0, radix: 16).rightAligned(to: 2, with: "0") }.joined()
+    text.utf8.map { "%\($0.hexadecimal)" }.joined()
   }
 }
 

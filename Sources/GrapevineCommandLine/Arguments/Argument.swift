@@ -61,19 +61,7 @@ package struct Argument: Sendable, Equatable, ExpressibleByStringLiteral {
 extension Argument: CustomStringConvertible {
   /// The argument for use in messages: on one line and truncated to 100 characters.
   package var description: String {
-    let text = String(validating: bytes, as: UTF8.self)?.printable ?? escaped
+    let text = bytes.printable
     return text.count > 100 ? "\(text.prefix(100))…" : text
   }
-
-  /// The argument with each byte that isn't printable ASCII escaped as `\xHH`.
-  ///
-  /// Non-ASCII bytes can't be shown as text, because their encoding is unknown.
-  private var escaped: String {
-    bytes.map { 0x20..<0x7F ~= $0 ? "\(Unicode.Scalar($0))" : $0.escaped }.joined()
-  }
-}
-
-extension UInt8 {
-  /// The byte as `\xHH`.
-  package var escaped: String { "\\x" + String(self, radix: 16).rightAligned(to: 2, with: "0") }
 }

@@ -1,3 +1,5 @@
+import GrapevineCore
+
 /// Serializes a JSON object directly into bytes; nil is written as `null`.
 struct JSONObject {
   private var bytes: [UInt8] = []
@@ -76,8 +78,4 @@ struct JSONObject {
     }
     bytes.append(UInt8(ascii: "\""))
   }
-}
-
-extension UInt8 {
-  var hexadecimal: String { (self < 16 ? "0" : "") + String(self, radix: 16) }
 }

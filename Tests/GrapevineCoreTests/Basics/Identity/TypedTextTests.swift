@@ -18,4 +18,9 @@ import Testing
     #expect(text.printable == printed)
     #expect(printed.printable == printed)
   }
+
+  @Test func `is printed with bytes that aren't UTF-8 escaped`() {
+    let bytes: [UInt8] = Array("é\r".utf8) + [0xFC, 0x41, 0xE2, 0x82]
+    #expect(bytes.printable == #"é\r\xfcA\xe2\x82"#)
+  }
 }
