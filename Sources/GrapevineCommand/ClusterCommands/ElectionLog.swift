@@ -29,7 +29,7 @@ struct ElectionLog: Sendable {
 
   private func line(_ event: String, _ text: String, _ fields: JSON) -> String {
     guard isJSON else { return "grapevine lead \(ByteText.word(election)): \(text)\n" }
-    return fields.adding(["election": election]).withCommonFields(event: event).printableLine + "\n"
+    return fields.adding(["election": election]).withCommonFields(event: event).line + "\n"
   }
 }
 

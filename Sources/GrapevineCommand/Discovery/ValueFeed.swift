@@ -157,6 +157,6 @@ struct ValueFeed: Sendable {
   private func line(for value: [UInt8], of member: Member) -> String {
     guard isJSON else { return ByteText.formatted(value) }
     let fields: JSON = ["member": member.name, "key": key, "zone": member.zone]
-    return fields.adding(value.fields).printableLine
+    return fields.adding(value.fields).line
   }
 }

@@ -35,7 +35,7 @@ struct SessionLine: Sendable {
     let seconds = Self.rounded(max(.zero, time))
     let head: JSON = ["time": seconds, "event": eventName]
     guard !isJSON else {
-      return head.adding(fields).withCommonFields(event: eventName).printableLine + "\n"
+      return head.adding(fields).withCommonFields(event: eventName).line + "\n"
     }
     let word = level > .info ? Self.displayName(for: eventName) : eventName
     let detailLines = details.map { String(repeating: " ", count: 22) + $0 + "\n" }
@@ -46,7 +46,7 @@ struct SessionLine: Sendable {
   /// Renders the line as the result of a command.
   func rendered(isJSON: Bool) -> String {
     guard isJSON else { return ([text] + details).map { "\($0)\n" }.joined() }
-    return fields.withCommonFields(event: eventName).printableLine + "\n"
+    return fields.withCommonFields(event: eventName).line + "\n"
   }
 
   /// Returns the event name for text output, in uppercase for events that need attention.

@@ -1,5 +1,4 @@
 internal import GrapevineCommandLine
-internal import GrapevineCore
 
 // Lenient accessors for status page responses, whose fields may be missing or have the wrong type.
 extension JSON {
@@ -32,17 +31,5 @@ extension JSON {
     guard let hex = string("hex") else { return Array((string("value") ?? "").utf8) }
     let digits = hex.compactMap(\.hexDigitValue)
     return (0..<digits.count / 2).map { UInt8(digits[2 * $0] << 4 | digits[2 * $0 + 1]) }
-  }
-
-  /// The JSON text on one line, with all unprintable characters escaped.
-  ///
-  /// This includes characters that JSON doesn't require to be escaped.
-  var printableLine: String {
-    line.unicodeScalars.reduce(into: "") { text, scalar in
-      guard !scalar.isPrintable else { return text.unicodeScalars.append(scalar) }
-      for unit in scalar.utf16 {
-        text += "\\u" + String(unit, radix: 16).rightAligned(to: 4, with: "0")
-      }
-    }
   }
 }

@@ -51,7 +51,7 @@ struct Query: Sendable {
 
   private func run(on page: any PageSource, to output: QueryOutput) throws -> CInt {
     func show(_ answer: JSON, _ event: String, as lines: (JSON) -> [String]) throws {
-      let json = { [answer.withCommonFields(event: event).printableLine] }
+      let json = { [answer.withCommonFields(event: event).line] }
       try output.write(lines: options.isJSON ? json() : lines(answer))
     }
     switch command {
@@ -106,7 +106,7 @@ struct Query: Sendable {
       for change in try feed.next() {
         let time = LogTime(millisecondsSince1970: UInt64(change.count("time") ?? 0))
         let json = change.withCommonFields(event: AnswerText.eventName(of: change), at: time)
-        try output.write(lines: [options.isJSON ? json.printableLine : AnswerText.change(change)])
+        try output.write(lines: [options.isJSON ? json.line : AnswerText.change(change)])
       }
       try output.waitForNextPoll()
       try Task.checkCancellation()

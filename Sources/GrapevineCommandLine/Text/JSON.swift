@@ -1,3 +1,5 @@
+internal import GrapevineCore
+
 /// A JSON value whose objects preserve the order of their members.
 package indirect enum JSON: Sendable, Equatable {
   case null
@@ -39,24 +41,35 @@ package indirect enum JSON: Sendable, Equatable {
 
   /// The value formatted for a file, with each top-level member on its own line.
   package var text: String {
-    members.isEmpty ? line : "{\n  \(memberLines.joined(separator: ",\n  "))\n}"
+    let lines = members.map { "\($0.name.json.line): \($0.value.line)" }
+    return lines.isEmpty ? line : "{\n  \(lines.joined(separator: ",\n  "))\n}"
   }
 
-  /// The value on one line.
+  /// The value on one line, which is safe to print to a terminal.
   package var line: String {
+    var writer = JSONWriter(.command)
+    write(to: &writer)
+    return String(decoding: writer.bytes, as: UTF8.self)
+  }
+
+  private func write(to writer: inout JSONWriter) {
     switch self {
-    case .null: "null"
-    case .boolean(let value): "\(value)"
-    case .integer(let value): "\(value)"
-    case .unsigned(let value): "\(value)"
-    case .number(let value): JSON.text(of: value)
-    case .string(let value): JSON.quoted(value)
-    case .array(let elements): "[\(elements.map(\.line).joined(separator: ", "))]"
-    case .object: "{\(memberLines.joined(separator: ", "))}"
+    case .null: writer.write(literal: "null")
+    case .boolean(let value): writer.write(literal: "\(value)")
+    case .integer(let value): writer.write(literal: "\(value)")
+    case .unsigned(let value): writer.write(literal: "\(value)")
+    case .number(let value): writer.write(literal: JSON.text(of: value))
+    case .string(let value): writer.write(value)
+    case .array(let elements): writer.writeArray(elements) { $1.write(to: &$0) }
+    case .object(let members):
+      writer.writeObject { writer in
+        for (name, value) in members {
+          writer.write(name: name)
+          value.write(to: &writer)
+        }
+      }
     }
   }
-
-  private var memberLines: [String] { members.map { "\(JSON.quoted($0.name)): \($0.value.line)" } }
 
   /// Formats a number with at most six decimals.
   ///
@@ -64,20 +77,6 @@ package indirect enum JSON: Sendable, Equatable {
   private static func text(of value: Double) -> String {
     guard value.isFinite else { return "null" }
     return value.magnitude < 1e12 ? NumberText.trimmed(value, 6) : "\(value)"
-  }
-
-  private static func quoted(_ text: String) -> String {
-    var result = "\""
-    for scalar in text.unicodeScalars {
-      switch scalar {
-      case "\"": result += "\\\""
-      case "\\": result += "\\\\"
-      case "\n": result += "\\n"
-      case ..<" ": result += "\\u" + String(scalar.value, radix: 16).rightAligned(to: 4, with: "0")
-      default: result.unicodeScalars.append(scalar)
-      }
-    }
-    return result + "\""
   }
 }
 

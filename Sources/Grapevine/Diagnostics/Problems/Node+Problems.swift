@@ -12,7 +12,7 @@ extension Node {
 }
 
 extension Problem {
-  func write(to json: inout JSONObject) {
+  func write(to json: inout JSONWriter) {
     json.add("kind", kind.rawValue)
     json.add("name", subject)
     json.add("problem", cause)

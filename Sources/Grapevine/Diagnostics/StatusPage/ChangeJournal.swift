@@ -67,7 +67,7 @@ final class ChangeJournal: Sendable {
   }
 
   /// Writes the changes whose number is greater than `number`.
-  func write(after number: Int, to json: inout JSONObject) {
+  func write(after number: Int, to json: inout JSONWriter) {
     let (last, changes) = state.withLock {
       ($0.lastNumber, $0.buffers.joined().filter { $0.number > number })
     }

@@ -27,7 +27,7 @@ extension ClusterView {
     return holdings
   }
 
-  func writeLocks(to json: inout JSONObject) {
+  func writeLocks(to json: inout JSONWriter) {
     let shown = rings.filter { !$0.history.members.isEmpty }
       .sorted { ($0.name ?? "", $0.scope.digits) < ($1.name ?? "", $1.scope.digits) }
     json.add("node", engine.localID.name)
@@ -36,7 +36,7 @@ extension ClusterView {
     writeMajorities(to: &json)
   }
 
-  func writeMajorities(to json: inout JSONObject) {
+  func writeMajorities(to json: inout JSONWriter) {
     json.add("connectivity", report.connectivity.rawValue)
     json.add("isInMinority", report.locks.isInMinority)
     json.add("majorities", each: report.locks.majorities) { json, status in
@@ -57,7 +57,7 @@ extension ClusterView {
     }
   }
 
-  private func write(_ ring: RingMonitor.Ring, to json: inout JSONObject) {
+  private func write(_ ring: RingMonitor.Ring, to json: inout JSONWriter) {
     let members = ring.history.members
     let names = Dictionary(ring.knownKeys.map { ($0.lock, $0.name) }) { first, _ in first }
     let locks = ring.history.locks(including: names.map(\.key), now: now)

@@ -25,7 +25,7 @@ struct ClusterView {
     peers = Dictionary(report.peers.map { ($0.id, $0) }) { first, _ in first }
   }
 
-  func writeStatus(to json: inout JSONObject) {
+  func writeStatus(to json: inout JSONWriter) {
     json.add("name", report.id.name)
     json.add("generation", report.id.generation)
     json.add("address", report.endpoint.description)
@@ -61,13 +61,13 @@ struct ClusterView {
   /// How many of the members with the same release, mode and keys the status names.
   private static var setupNameLimit: Int { 8 }
 
-  private func writeSetup(of member: Member, to json: inout JSONObject) {
+  private func writeSetup(of member: Member, to json: inout JSONWriter) {
     json.add("release", engine.release(of: member.id))
     json.add("encryption", member.sealing?.mode.rawValue)
     json.add("keyIDs", texts: member.sealing?.all.map(\.description) ?? [])
   }
 
-  func writeMembers(_ filter: MemberFilter, to json: inout JSONObject) {
+  func writeMembers(_ filter: MemberFilter, to json: inout JSONWriter) {
     let members = engine.memberSummaries(now: now)
       .filter { filter.matches($0, inState: state(of: $0), engine) }
     let holdings = Self.holdings(in: rings)
@@ -94,7 +94,7 @@ struct ClusterView {
     sizeLimit: Int,
     asked: [Entry] = [],
     holdings: [MemberID: Holdings]? = nil,
-    to json: inout JSONObject
+    to json: inout JSONWriter
   ) {
     let peer = peers[member.id]
     let held = (holdings ?? Self.holdings(in: rings))[member.id] ?? Holdings()
@@ -138,7 +138,7 @@ extension EntryPreview {
     self.init(entry.key, entry.value[...], entry.version, limit: limit)
   }
 
-  func write(to json: inout JSONObject, keySizeLimit: Int) {
+  func write(to json: inout JSONWriter, keySizeLimit: Int) {
     let (isKeyTruncated, isValueTruncated) = (key.utf8.count > keySizeLimit, value.count < size)
     let text = Self.text(value, isTruncated: isValueTruncated)
     json.add("key", Self.text(key.utf8.prefix(keySizeLimit), isTruncated: isKeyTruncated))

@@ -1,3 +1,5 @@
+import GrapevineCore
+
 /// An HTTP response of the status page; it is an `Error` so that error responses can be thrown.
 struct HTTPResponse: Error {
   enum Status: String {
@@ -20,8 +22,10 @@ struct HTTPResponse: Error {
     HTTPResponse(status: status, type: type, body: Array(text.utf8))
   }
 
-  static func json(_ status: Status = .ok, _ fields: (inout JSONObject) -> Void) -> HTTPResponse {
-    HTTPResponse(status: status, type: "application/json", body: JSONObject.bytes(fields))
+  static func json(_ status: Status = .ok, _ fields: (inout JSONWriter) -> Void) -> HTTPResponse {
+    var json = JSONWriter(.page)
+    json.writeObject(fields)
+    return HTTPResponse(status: status, type: "application/json", body: json.bytes + "\n".utf8)
   }
 
   static func error(_ status: Status, _ message: String) -> HTTPResponse {

@@ -24,7 +24,7 @@ extension Node {
 }
 
 extension Diagnosis {
-  fileprivate func write(to json: inout JSONObject) {
+  fileprivate func write(to json: inout JSONWriter) {
     json.add("memberCount", entries.count)
     json.add("answerCount", entries.count { $0.report != nil })
     json.add("unanswered", texts: entries.filter { $0.report == nil }.map(\.member.name))

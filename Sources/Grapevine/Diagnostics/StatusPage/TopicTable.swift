@@ -52,7 +52,7 @@ final class TopicTable: Sendable {
   }
 
   /// Writes the JSON of `/topics`.
-  func write(queues: [NameKey: Receivers.Queues], to json: inout JSONObject) {
+  func write(queues: [NameKey: Receivers.Queues], to json: inout JSONWriter) {
     var counts = counts.withLock { $0 }
     for (topic, _) in queues where counts[topic] == nil { counts[topic] = Counts() }
     let now = MonotonicClock.now()
