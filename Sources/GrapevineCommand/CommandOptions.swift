@@ -99,11 +99,13 @@ extension CommandOptions {
     }
   }
 
+  var style: ControlLine.Style {
+    isJSON ? .json : QueryOutput.standard.isTerminal ? .terminal : .pipe
+  }
+
   /// The client of the local node; nil if the command doesn't use a control socket.
   var controlClient: ControlClient? {
-    let style: ControlLine.Style =
-      isJSON ? .json : QueryOutput.standard.isTerminal ? .terminal : .pipe
-    return node.controlPath.map { ControlClient(path: $0, style: style, timeout: timeout) }
+    node.controlPath.map { ControlClient(path: $0, style: style, timeout: timeout) }
   }
 
   /// Returns the second operand, or standard input if that is `-`.

@@ -69,12 +69,20 @@ enum Invocation {
     case .lead: return try LeadCommand(options).run()
     case .watch where !options.keys.isEmpty: return try WatchCommand(options).run()
     case .set, .delete, .reload, .leave, .broadcast, .ask, .reach:
-      if let client = options.controlClient { return try client.run(command, options) }
-      guard !Subcommand.changes.contains(command) else {
+      guard options.controlClient != nil || !Subcommand.changes.contains(command) else {
         let advice = "as in: grapevine \(command.example)"
         throw UsageError("\(command) needs --control PATH or GRAPEVINE_CONTROL, \(advice)")
       }
-      return try CommandSession.run(options, CommandSession.body(of: command, options))
+      let request = try Request(command, options)
+      if let client = options.controlClient { return try client.run(request) }
+      let output = RequestOutput.command(
+        options.style,
+        write: { try QueryOutput.standard.write($0) },
+        diagnose: Diagnostics.relay
+      )
+      return try CommandSession.run(options) {
+        try await Executor($0.node, session: nil, output: output).start(request)?() ?? 0
+      }
     default: return try Query(command, options).run()
     }
   }

@@ -102,11 +102,11 @@ import Testing
     try await node.line("UNHEALTHY down: the command exited with status 3: why")
     let client = ControlClient(path: path, style: .pipe, timeout: .seconds(60))
     let value = Argument(bytes: UInt8.min ... .max)
-    #expect(try client.request(.set, ["k", value], timeout: nil) == 0)
+    #expect(try client.run(.set(key: "k", value: value.bytes)) == 0)
     let keys = try client.get("/members?has=k", having: "members").list("members")[0].list("keys")
     #expect(keys.map(\.valueBytes) == [value.bytes, [UInt8(ascii: "1")]])
-    #expect(throws: CommandError.self) { try client.request(.delete, ["up"], timeout: nil) }
-    #expect(try client.request(.leave, [], timeout: nil) == 0)
+    #expect(throws: CommandError.self) { try client.run(.delete(key: "up")) }
+    #expect(try client.run(.leave) == 0)
     #expect(throws: ControlClient.Unavailable.self) { try client.request("/status") }
     #expect(try await node.status() == 0)
   }
@@ -146,7 +146,7 @@ import Testing
     let node = try Node(Node.Configuration(bind: "127.0.0.1:0"))
     defer { node.close() }
     let errors: [(any Error)?] = [
-      #expect(throws: UsageError.self) { try Instruction(line: "set \(word)".utf8) },
+      #expect(throws: UsageError.self) { try Request(instruction: "set \(word)".utf8) },
       #expect(throws: NodeError.self) { try node.set(word, "value") },
       #expect(throws: NodeError.self) { try node.broadcast(word, "text") },
     ]

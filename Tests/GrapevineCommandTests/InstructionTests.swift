@@ -7,7 +7,7 @@ import Testing
 @Suite struct InstructionTests {
   private func failure(_ line: String) -> String? {
     do {
-      _ = try Instruction(line: line.utf8)
+      _ = try Request(instruction: line.utf8)
       return nil
     } catch {
       return "\(error)"
@@ -15,7 +15,7 @@ import Testing
   }
 
   @Test(arguments: [
-    ("set role web", Instruction.set(key: "role", value: Array("web".utf8))),
+    ("set role web", Request.set(key: "role", value: Array("web".utf8))),
     ("  set\trole   a  b \r", .set(key: "role", value: Array("a  b".utf8))),
     ("set k it's \"so\"", .set(key: "k", value: Array("it's \"so\"".utf8))),
     ("set \"a b\" \"\"", .set(key: "a b", value: [])),
@@ -26,8 +26,8 @@ import Testing
     ("show \"a b\" role", .show(name: "a b", key: "role")), ("leave", .leave), ("quit", .leave),
     ("exit", .leave), ("help", .help), ("?", .help), ("\u{feff}members\r", .members),
   ])
-  func `a line is parsed into its instruction`(line: String, instruction: Instruction) throws {
-    #expect(try Instruction(line: line.utf8) == instruction)
+  func `a line is parsed into its request`(line: String, request: Request) throws {
+    #expect(try Request(instruction: line.utf8) == request)
   }
 
   private static let escaped: [UInt8] =
@@ -35,19 +35,19 @@ import Testing
 
   @Test(arguments: ["", "  ", "\t\r", "\u{feff}", "\u{feff}# a comment"])
   func `a blank line or a comment is ignored`(line: String) throws {
-    #expect(try Instruction(line: line.utf8) == nil)
+    #expect(try Request(instruction: line.utf8) == nil)
   }
 
   @Test func `a value can have arbitrary bytes, but a key must be UTF-8`() throws {
     let line: [UInt8] = Array("set k ".utf8) + [0xFF, 0x20, 0xFE]
-    #expect(try Instruction(line: line) == .set(key: "k", value: [0xFF, 0x20, 0xFE]))
+    #expect(try Request(instruction: line) == .set(key: "k", value: [0xFF, 0x20, 0xFE]))
     let wrong: [UInt8] = Array("set ".utf8) + [0xFF, 0x20, 1]
-    #expect(throws: UsageError.self) { try Instruction(line: wrong) }
+    #expect(throws: UsageError.self) { try Request(instruction: wrong) }
   }
 
   @Test func `a command in another encoding is rejected as not UTF-8`() {
     let line: [UInt8] = [0xFF, 0xFE] + "help".utf8.flatMap { [$0, 0] }
-    let error = #expect(throws: UsageError.self) { try Instruction(line: line) }
+    let error = #expect(throws: UsageError.self) { try Request(instruction: line) }
     #expect(error?.description.contains("is not UTF-8") == true)
   }
 
@@ -134,7 +134,7 @@ import Testing
         UInt8(truncatingIfNeeded: generator.next()) >> UInt8(generator.next() & 3)
       }
       let line = "set k \(ByteText.formatted(bytes))"
-      #expect(try Instruction(line: line.utf8) == .set(key: "k", value: bytes), "\(bytes)")
+      #expect(try Request(instruction: line.utf8) == .set(key: "k", value: bytes), "\(bytes)")
     }
   }
 

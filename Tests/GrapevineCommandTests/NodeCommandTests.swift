@@ -151,7 +151,7 @@ let testProgram: NodeProgram = NodeProgram(name: "grapevine", command: "grapevin
     let text = testProgram.help
     #expect(text.split(separator: "\n").allSatisfy { $0.count <= 80 })
     for option in NodeOptions.table { #expect(text.contains("  \(option.name)")) }
-    for (usage, _) in Instruction.usages { #expect(text.contains("  \(usage)")) }
+    for (usage, _) in Request.instructionUsages { #expect(text.contains("  \(usage)")) }
   }
 
   @Test(arguments: ["--bind", "--join-timeout", "--interval", "--state", "--status-page"])

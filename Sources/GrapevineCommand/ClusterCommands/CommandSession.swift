@@ -3,28 +3,10 @@ internal import Grapevine
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
-/// The node on which one command runs, and the destination of the command's output.
+/// A temporary node, which joins the cluster for one command.
 struct CommandSession: Sendable {
-  typealias Body = @Sendable (CommandSession) async throws -> CInt
-
   let node: Node
   let options: CommandOptions
-  /// Whether the node exists only for this command, and so is no member that the user means.
-  var isTemporary: Bool = true
-  var isTerminal: Bool = QueryOutput.standard.isTerminal
-  var write: @Sendable ([UInt8]) throws -> Void = { try QueryOutput.standard.write($0) }
-  /// Writes to the command's standard error.
-  var diagnose: @Sendable (String) -> Void = Diagnostics.relay
-
-  /// Checks the operands of `broadcast`, `ask` or `reach`, and returns the command's work.
-  static func body(of command: Subcommand, _ options: CommandOptions) throws -> Body {
-    guard command == .reach else {
-      let message = try MessageCommand(options, of: command)
-      return { try await command == .ask ? message.ask($0) : message.broadcast($0) }
-    }
-    let name = try options.operandTexts(1...1, of: command)[0]
-    return { try await $0.reach(name) }
-  }
 
   /// Joins the cluster as a temporary node, runs `body`, and leaves; returns the exit status.
   ///
@@ -34,7 +16,7 @@ struct CommandSession: Sendable {
     logSink: any LogSink = WarningSink { Diagnostics.warn($0.text) },
     job: ChildCommand? = nil,
     isCandidate: Bool = false,
-    _ body: @escaping Body
+    _ body: @escaping @Sendable (CommandSession) async throws -> CInt
   ) throws -> CInt {
     let forwarded = job == nil ? [] : [SIGQUIT, SIGPWR, SIGXCPU, SIGVTALRM, SIGIO]
     let signals = try StopSignals.prepareForNode(also: forwarded)
@@ -76,20 +58,5 @@ struct CommandSession: Sendable {
   /// Throws if this node has lost its name to another process.
   func checkNameConflict() throws {
     if let error = CommandError(nameConflictOf: node) { throw error }
-  }
-
-  /// Returns the member called `name`, which must not be a temporary node itself.
-  ///
-  /// - Throws: ``CommandError`` if there is no such member. The error lists the known names.
-  func member(named name: String) throws -> Member {
-    if let member = node.member(named: name), includes(member) { return member }
-    let names = node.memberSummaries.filter { includes($0) && !$0.hasLeft }.map(\.name)
-    throw CommandError(missing: "member", name, among: names.map(ByteText.word))
-  }
-
-  func includes(_ member: Member) -> Bool { !member.isSelf || !isTemporary }
-
-  func print(_ line: SessionLine) throws {
-    try write(Array(line.rendered(isJSON: options.isJSON).utf8))
   }
 }

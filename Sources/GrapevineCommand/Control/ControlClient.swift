@@ -19,31 +19,34 @@ struct ControlClient: PageSource {
 
   func request(_ path: String) throws -> (code: Int, body: ArraySlice<UInt8>) {
     var body: [UInt8] = []
-    let code = try request(.page, [Argument(path)], timeout: timeout) { body = $0 }
+    let code = try run(.page(path: path)) { body = $0 }
     return (Int(code), body[...])
   }
 
   /// Sends a request, passes each piece of output to `receive`, and returns the exit status.
-  ///
-  /// `timeout` limits the node's silence.
-  func request(
-    _ verb: ControlLine.Verb,
-    _ words: [Argument],
-    timeout: Duration?,
-    receive: ([UInt8]) throws -> Void = QueryOutput.standard.write
-  ) throws -> CInt {
-    try readReplies(on: send(verb, words), timeout: timeout, receive: receive)
+  func run(_ request: Request, receive: ([UInt8]) throws -> Void = QueryOutput.standard.write)
+    throws -> CInt
+  {
+    // The node may wait that long for its join, and then for the members.
+    var limit: Duration? = request.clusterTimeout.map { $0 * 2 + .seconds(1) } ?? timeout
+    if request == .leave {
+      // Make sure that the node runs, because a leave can take much longer than the timeout.
+      _ = try self.request("/live")
+      limit = nil
+    }
+    return try readReplies(on: send(request.controlLine), timeout: limit, receive: receive)
   }
 
-  /// Sends a request, and returns its connection.
-  func send(_ verb: ControlLine.Verb, _ words: [Argument]) throws -> File {
+  /// Sends a request with the style as its first word, and returns its connection.
+  func send(_ request: ControlLine) throws -> File {
     let socket = try connect()
-    let line = ControlLine(verb, [Argument(style.rawValue)] + words)
+    let line = ControlLine(request.verb, [Argument(style.rawValue)] + request.words)
     // After any other error, the node's reply says why it has stopped reading.
     guard socket.write(Array(line.text.utf8)) != EAGAIN else { throw silence(timeout) }
     return socket
   }
 
+  /// Returns the exit status; `timeout` limits the node's silence.
   func readReplies(on socket: File, timeout: Duration?, receive: ([UInt8]) throws -> Void) throws
     -> CInt
   {
@@ -97,43 +100,5 @@ struct ControlClient: PageSource {
       throw CommandError("permission denied: only the node's user may use \(displayName)")
     default: throw CommandError(action: "connect to", path: path)
     }
-  }
-}
-
-extension ControlClient {
-  /// Runs `set`, `delete`, `reload`, `leave`, `broadcast`, `ask` or `reach`.
-  func run(_ command: Subcommand, _ options: CommandOptions) throws -> CInt {
-    var words = options.operands + options.trailing
-    switch command {
-    case .set:
-      guard words.count == 2 else { throw command.usageError }
-      let operands = [Argument(try words[0].operandText()), Argument(bytes: try options.payload())]
-      return try request(.set, operands, timeout: timeout)
-    case .delete:
-      _ = try options.operandTexts(1...1, of: command)
-      return try request(.delete, words, timeout: timeout)
-    case .reload:
-      _ = try options.operandTexts(0...0, of: command)
-      let variables = OptionVariables(variables: OptionVariables.environment)
-      return try request(
-        .reload,
-        ["--key-file", "--encryption"].map(variables.value),
-        timeout: timeout
-      )
-    case .leave:
-      _ = try options.operandTexts(0...0, of: command)
-      // Make sure that the node runs, because a leave can take much longer than the timeout.
-      _ = try request("/live")
-      return try request(.leave, [], timeout: nil)
-    case .reach: _ = try options.operandTexts(1...1, of: command)
-    default: words = try MessageCommand(options, of: command).operands
-    }
-    let settings =
-      ["--timeout=\(Int(timeout.milliseconds))ms"] + options.recipients.map { "--to=\($0)" }
-      + options.keys.map { "--key=\($0)" } + ["--"]
-    let verb: ControlLine.Verb = command == .ask ? .ask : command == .reach ? .reach : .broadcast
-    // The node may wait that long for its join, and then for the members.
-    let limit = timeout * 2 + .seconds(1)
-    return try request(verb, settings.map { Argument($0) } + words, timeout: limit)
   }
 }

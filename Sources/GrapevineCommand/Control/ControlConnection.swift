@@ -16,7 +16,10 @@ final class ControlConnection: Sendable {
   init(_ socket: File, _ session: NodeSession, server: ControlServer) {
     (self.socket, self.session, self.server) = (socket, session, server)
     output = SessionOutput(since: session.start, isJSON: true, socket: socket)
-    interpreter = Self.makeInterpreter(session, print: output.emit)
+    interpreter = Interpreter(
+      session,
+      output: RequestOutput(print: output.emit, confirm: output.emit)
+    )
     activity = Locked((MachineClock.now, false))
   }
 
@@ -43,7 +46,7 @@ final class ControlConnection: Sendable {
   /// Blocks until the client is done.
   func run() {
     defer { disconnect() }
-    defer { interpreter.unsubscribe() }
+    defer { interpreter.executor.unsubscribe() }
     var input = InputLines()
     while let bytes = socket.read() {
       for line in input.consume(bytes) {
@@ -55,35 +58,25 @@ final class ControlConnection: Sendable {
     guard !isClosed else { return }
     if input.finish().map({ execute($0) }) != false {
       interpreter.waitForCalls()
-      if interpreter.isSubscribed { File.wait(on: socket.descriptor) }
+      if interpreter.executor.isSubscribed { File.wait(on: socket.descriptor) }
     }
     output.queue.flush()
   }
 
   private var isClosed: Bool { File.wait(on: socket.descriptor, atMost: .zero) }
 
-  private static func makeInterpreter(
-    _ session: NodeSession,
-    print: @escaping @Sendable (SessionLine) -> Void
-  ) -> Interpreter {
-    Interpreter(session) { line in
-      if ["set", "deleted"].contains(line.eventName) { session.output.emit(line) }
-      print(line)
-    }
-  }
-
   /// Executes an instruction; returns false if that was `leave`.
   private func execute(_ line: InputLines.Line) -> Bool {
     output.queue.waitForRoom()
-    interpreter.execute(line) { instruction in
-      if case .answer(let topic, _) = instruction,
+    interpreter.execute(line) { request in
+      if case .answer(let topic, _) = request,
         session.options.handlers.contains(where: { $0.topic == topic })
       {
         throw UsageError("--on already answers the topic “\(topic)”")
       }
       session.startup.wait()
-      if instruction == .leave { interpreter.waitForCalls() }
-      activity.withLock { $0 = (MachineClock.now, instruction == .leave) }
+      if request == .leave { interpreter.waitForCalls() }
+      activity.withLock { $0 = (MachineClock.now, request == .leave) }
     }
     if isBusy { output.finish(with: try? waitForLeave()) }
     return !isBusy
@@ -117,78 +110,37 @@ extension ControlConnection {
   {
     // A client that has given up must not have an effect later.
     guard !isClosed else { return nil }
-    let print: @Sendable (SessionLine) -> Void = { [self] line in
-      if style == .json { try? write(Array(line.rendered(isJSON: true).utf8)) }
+    let replies = RequestOutput.command(style, write: write) { [self] in reply(.diagnostic, $0) }
+    if verb == .values, words.count == 2 {
+      let counts = "\(words[1])".split(separator: "/").compactMap { Int($0) }
+      return followValues(of: try words[0].text(), after: counts, to: replies)
     }
-    let interpreter = Self.makeInterpreter(session, print: print)
-    var status = 0
-    switch (verb, words.count) {
-    case (.set, 2):
-      try interpreter.execute(.set(key: words[0].text(), value: words[1].bytes))
-    case (.delete, 1): try interpreter.execute(.delete(key: words[0].text()))
-    case (.reload, 2): try session.reload(keyFile: words[0].text(), mode: words[1].text())
-    case (.leave, 0):
-      session.leave()
-      print(try waitForLeave())
-    case (.page, 1):
-      let response = session.node.statusPageResponse(for: try words[0].text())
-      try write(response.body)
-      status = response.status
-    case (.values, 2):
-      return followValues(
-        of: try words[0].text(),
-        after: "\(words[1])".split(separator: "/").compactMap { Int($0) },
-        isJSON: style == .json
-      )
-    case (.broadcast, _): return try start(Subcommand.broadcast, words, style)
-    case (.ask, _): return try start(Subcommand.ask, words, style)
-    case (.reach, _): return try start(Subcommand.reach, words, style)
-    default: throw CommandError("the node doesn't understand the request “\(verb)”")
+    let request = try Request(verb, words)
+    if let limit = request.clusterTimeout, !session.startup.wait(atMost: limit) || isClosed {
+      throw CommandError("the node hasn't joined and run its checks within \(limit.text)")
     }
-    reply(.exit, "\(status)")
-    return nil
-  }
-
-  private func start(_ command: Subcommand, _ words: [Argument], _ style: ControlLine.Style) throws
-    -> Task<Void, Never>
-  {
-    var options = try CommandOptions(words, of: command)
-    guard options.operands.isEmpty, options.trailing.count == (command == .reach ? 1 : 2) else {
-      throw command.usageError
-    }
-    guard session.startup.wait(atMost: options.timeout), !isClosed else {
-      throw CommandError("the node hasn't joined and run its checks within \(options.timeout.text)")
-    }
-    options.isJSON = style == .json
-    let body = try CommandSession.body(of: command, options)
-    let client = CommandSession(
-      node: session.node,
-      options: options,
-      isTemporary: false,
-      isTerminal: style == .terminal,
-      write: write,
-      diagnose: { [self] in reply(.diagnostic, $0) }
-    )
-    return startTask { try await body(client) }
+    let executor = Executor(session.node, session: session, output: replies)
+    let call = try executor.start(request)
+    if request == .leave { replies.confirm(try waitForLeave()) }
+    return startTask(call ?? { 0 })
   }
 
   /// Sends lists to a watcher, and shows its problems until it stops sending.
-  private func followValues(of key: String, after counts: [Int], isJSON: Bool) -> Task<Void, Never>
+  private func followValues(of key: String, after counts: [Int], to replies: RequestOutput)
+    -> Task<Void, Never>
   {
     session.startup.wait()
     let lists = ValueFeed(
       node: session.node,
       key: key,
-      isJSON: isJSON,
+      isJSON: replies.style == .json,
       settledAt: session.start + session.options.joinTimeout,
       needsPeer: session.hasMissedSeeds,
       previous: (counts.first ?? 0, counts.dropFirst().first ?? 0),
       reportRemoteCount: { [self] in reply(.members, "\($0)") }
     )
-    let task = startTask { [self] in
-      try await lists.follow(write) { [self] in
-        reply(.diagnostic, "\(Diagnostics.warningPrefix)\($0)\n")
-      }
+    let task = startTask {
+      try await lists.follow(replies.write, warn: replies.warn)
       return 0
     }
     let health = CommandHealth("watch", key, cure: "mend the watcher's command", on: session.node)
@@ -201,9 +153,10 @@ extension ControlConnection {
     return task
   }
 
-  private func startTask(_ body: @escaping @Sendable () async throws -> CInt) -> Task<Void, Never> {
-    Task {
-      do { reply(.exit, "\(try await body())") } catch { refuse("\(error)") }
+  /// Starts `call` on the current thread, so that a quick request needs no other.
+  private func startTask(_ call: @escaping Executor.Call) -> Task<Void, Never> {
+    Task.immediate {
+      do { reply(.exit, "\(try await call())") } catch { refuse("\(error)") }
     }
   }
 

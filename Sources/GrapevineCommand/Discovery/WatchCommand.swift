@@ -80,7 +80,8 @@ struct WatchCommand: Sendable {
       do {
         let count = latest.withLock { $0 }?.count { $0 == UInt8(ascii: "\n") } ?? 0
         let previous = "\(count)/\(remoteCount.withLock { $0 })"
-        let socket = try client.send(.values, [options.keys[0], previous].map { Argument($0) })
+        let request = ControlLine(.values, [Argument(options.keys[0]), Argument(previous)])
+        let socket = try client.send(request)
         defer { health.withLock { $0.node = nil } }
         _ = try client.readReplies(on: socket, timeout: nil) { list in
           hasWarned = false

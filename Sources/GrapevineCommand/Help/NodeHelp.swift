@@ -10,7 +10,7 @@ enum NodeHelp {
       explanation: explanation,
       options: NodeOptions.table.map { .init($0, defaults: NodeOptions(program: program)) },
       details: [
-        ("commands on standard input:", Instruction.usages),
+        ("commands on standard input:", Request.instructionUsages),
         ("events, which --json has in “event”:", [("", events.joined(separator: ", "))]),
         ("exit status:", exitStatuses),
       ]

@@ -7,16 +7,16 @@ extension NodeSession {
   ///
   /// The thread must block SIGTTIN, so that a read from the background doesn't stop the process.
   func readInput() {
-    let interpreter = Interpreter(self, emit: emit)
+    let interpreter = Interpreter(self, output: RequestOutput(print: emit))
     var input = InputLines()
     func execute(_ line: InputLines.Line) {
       output.queue.waitForRoom()
       guard !hasFailed else { return }
-      interpreter.execute(line) { instruction in
+      interpreter.execute(line) { request in
         guard !StandardInput.isTerminal else { return }
         // A script can't see whether the node has joined, or whether its calls have ended.
         startup.wait()
-        if instruction == .leave { interpreter.waitForCalls() }
+        if request == .leave { interpreter.waitForCalls() }
       }
     }
     while File.wait(for: POLLIN, on: STDIN_FILENO) {

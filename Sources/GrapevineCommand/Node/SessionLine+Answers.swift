@@ -97,7 +97,7 @@ extension SessionLine {
   }
 
   static var help: SessionLine {
-    let usages = Instruction.usages
+    let usages = Request.instructionUsages
     var line = SessionLine("help", "commands:", ["commands": usages.map(\.0)])
     line.details = usages.map { $0.padded(to: 22) + $1 }
     return line

@@ -1,26 +1,9 @@
 internal import GrapevineCommandLine
 
-/// A command for a running node, parsed from one line of standard input.
-enum Instruction: Sendable, Equatable {
-  case set(key: String, value: [UInt8])
-  case delete(key: String)
-  case members
-  /// Shows all keys of a member, or one key.
-  case show(name: String, key: String?)
-  case listen(topic: String)
-  case broadcast(topic: String, payload: [UInt8])
-  case send(name: String, topic: String, payload: [UInt8])
-  case ask(topic: String, payload: [UInt8])
-  case answer(topic: String, payload: [UInt8])
-  case metrics
-  case prometheus
-  case leave
-  case help
-}
-
-extension Instruction {
+// Parses instructions: the lines of standard input, and of a script on the control socket.
+extension Request {
   /// The syntax and description of each instruction.
-  static let usages = [
+  static let instructionUsages = [
     ("set KEY VALUE", "Sets KEY to VALUE, the rest of the line; \"\" is an empty value."),
     ("delete KEY", "Deletes KEY."),
     ("members", "Lists the members that this node knows."),
@@ -36,12 +19,12 @@ extension Instruction {
     ("help", "Lists these commands."),
   ]
 
-  private static let names = usages.map { String($0.0.prefix { $0 != " " }) }
+  private static let names = instructionUsages.map { String($0.0.prefix { $0 != " " }) }
 
   /// Parses a line; returns nil for a blank line or a comment.
   ///
   /// - Throws: ``UsageError``, which describes the expected syntax.
-  init?(line: some Sequence<UInt8>) throws {
+  init?(instruction line: some Sequence<UInt8>) throws {
     var words = LineWords(line)
     guard !words.isAtComment, let verb = try words.optionalText() else { return nil }
     switch verb {
