@@ -27,7 +27,7 @@ extension ChunkQueue {
 
   /// Removes `count` bytes from the front of the queue.
   mutating func removeFirst(_ count: Int) {
-    precondition(count <= byteCount, "\(count) bytes went of \(byteCount)")
+    precondition(count <= byteCount, "removed \(count) bytes of \(byteCount)")
     byteCount -= count
     var remaining = count
     while remaining > 0 {

@@ -53,7 +53,7 @@ extension DatagramOutbox {
   package func append(_ write: (inout [UInt8]) -> Endpoint?) -> Bool {
     let start = arena.count
     guard let destination = write(&arena) else { return false }
-    precondition(arena.count >= start, "the datagrams before this one were cut")
+    precondition(arena.count >= start, "earlier datagrams were truncated")
     entries.append((destination, arena.count))
     return true
   }

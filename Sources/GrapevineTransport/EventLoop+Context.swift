@@ -65,10 +65,8 @@ extension EventLoop.Context {
     let id = RegistrationID(slot: index, generation: slots[index].generation)
     let epollInterest = socket.substituteStream == nil ? interest : .readable
     do {
-      if socket.isStreamSocket {
-        try shared.streamEpoll.add(socket.rawDescriptor, epollInterest, as: id)
-      } else {
-        try shared.epoll.add(socket.rawDescriptor, epollInterest, as: id)
+      try withEpoll(of: socket) { (epoll) throws(SystemError) in
+        try epoll.add(socket.rawDescriptor, epollInterest, as: id)
       }
     } catch {
       freeSlots.append(index)
@@ -88,36 +86,31 @@ extension EventLoop.Context {
     _ id: RegistrationID
   ) {
     if let end = socket.substituteStream { return end.watch(interest) }
-    do {
-      if socket.isStreamSocket {
-        try shared.streamEpoll.modify(socket.rawDescriptor, interest, as: id)
-      } else {
-        try shared.epoll.modify(socket.rawDescriptor, interest, as: id)
-      }
-    } catch {
-      preconditionFailure("a descriptor that is watched can't be watched otherwise: \(error)")
+    EventLoop.require("change a socket's interest") {
+      try withEpoll(of: socket) { try $0.modify(socket.rawDescriptor, interest, as: id) }
     }
   }
 
   /// Deregisters a socket; no further events are delivered for it.
   package func deregister(_ socket: some WatchedSocket, _ id: RegistrationID) {
     guard let owner = slots[id.slot].owner, slots[id.slot].generation == id.generation else {
-      preconditionFailure("\(id) was ended before")
+      preconditionFailure("\(id) is already deregistered")
     }
-    do {
-      if socket.isStreamSocket {
-        try shared.streamEpoll.remove(socket.rawDescriptor, id)
-      } else {
-        try shared.epoll.remove(socket.rawDescriptor, id)
-      }
-    } catch {
-      preconditionFailure("a descriptor that is watched can't be let go: \(error)")
+    EventLoop.require("deregister a socket") {
+      try withEpoll(of: socket) { try $0.remove(socket.rawDescriptor, id) }
     }
     clients[owner.id]?.registrationCount -= 1
     slots[id.slot].owner = nil
     slots[id.slot].substituteStream = nil
     slots[id.slot].generation &+= 1
     freeSlots.append(id.slot)
+  }
+
+  private func withEpoll<Failure>(
+    of socket: some WatchedSocket,
+    _ body: (borrowing Epoll) throws(Failure) -> Void
+  ) throws(Failure) {
+    if socket.isStreamSocket { try body(shared.streamEpoll) } else { try body(shared.epoll) }
   }
 }
 
@@ -167,7 +160,7 @@ extension EventLoop.Context {
     deadlines.set(.never, for: id.rawValue)
     precondition(
       record?.registrationCount == 0,
-      "a client left and forgot to end its registrations"
+      "a client was removed before it deregistered its sockets"
     )
   }
 }

@@ -167,7 +167,7 @@ extension EventLoop {
       if isAsleep.exchange(false, ordering: .acquiringAndReleasing) { signal() }
     }
 
-    /// Gives the loop an event.
+    /// Wakes the loop, even if it is not marked as asleep.
     func signal() { require("be woken") { try System.signal(wakeUp) } }
 
     /// Sets whether the loop's events end ``waitOnStandby()``.

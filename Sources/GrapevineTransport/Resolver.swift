@@ -58,7 +58,7 @@ package final class Resolver: Sendable {
 
   private struct LookupRequest {
     /// Identifies the request, so that it can be cancelled.
-    var id: UInt64 = 0
+    let id: UInt64
     let host: String
     let port: UInt16
     let completion: @Sendable (Answer) -> Void
@@ -137,34 +137,19 @@ extension Resolver {
       completion(.failure(ResolutionError(host: host, reason: .unknownHost)))
       return nil
     }
-    switch enqueue(LookupRequest(host: host, port: port, completion: completion)) {
-    case .refused:
-      completion(.failure(ResolutionError(host: host, reason: .tooManyRequests)))
-      return nil
-    case .queued(let id): return id
-    case .needsThread(let id):
-      startThread()
-      return id
-    }
-  }
-
-  private enum EnqueueResult {
-    case queued(UInt64)
-    case needsThread(UInt64)
-    case refused
-  }
-
-  private func enqueue(_ request: LookupRequest) -> EnqueueResult {
-    var request = request
-    return state.withLock { state in
-      guard state.requests.count < Self.queueLimit else { return .refused }
+    let queued = state.withLock { state -> (id: UInt64, needsThread: Bool)? in
+      guard state.requests.count < Self.queueLimit else { return nil }
       state.lastID += 1
-      request.id = state.lastID
-      state.requests.append(request)
-      guard state.threadCount < threadLimit else { return .queued(request.id) }
-      state.threadCount += 1
-      return .needsThread(request.id)
+      state.requests.append(
+        LookupRequest(id: state.lastID, host: host, port: port, completion: completion)
+      )
+      let needsThread = state.threadCount < threadLimit
+      if needsThread { state.threadCount += 1 }
+      return (state.lastID, needsThread)
     }
+    if queued == nil { completion(.failure(ResolutionError(host: host, reason: .tooManyRequests))) }
+    if queued?.needsThread == true { startThread() }
+    return queued?.id
   }
 
   /// The number of requests that are waiting for a thread.
@@ -173,10 +158,7 @@ extension Resolver {
   /// Removes a request from the queue, unless a thread has already started it.
   private func cancel(_ id: UInt64) {
     let request: LookupRequest? = state.withLock { state in
-      guard let index = state.requests.firstIndex(where: { $0.id == id }) else {
-        return nil
-      }
-      return state.requests.remove(at: index)
+      state.requests.firstIndex { $0.id == id }.map { state.requests.remove(at: $0) }
     }
     // Releases the completion handler outside the lock.
     withExtendedLifetime(request) {}
@@ -194,9 +176,7 @@ extension Resolver {
       // requests, so that they don't wait forever.
       let stranded = state.withLock { state -> [LookupRequest] in
         state.threadCount -= 1
-        guard state.threadCount == 0 else { return [] }
-        defer { state.requests = [] }
-        return state.requests
+        return state.threadCount == 0 ? exchange(&state.requests, with: []) : []
       }
       for request in stranded {
         request.completion(

@@ -54,8 +54,8 @@ package final class StreamConnection {
   }
 
   /// Takes ownership of an accepted connection.
-  init(_ accepted: consuming AcceptedStream) {
-    descriptor = accepted.consumeDescriptor()
+  init(_ accepted: consuming Descriptor) {
+    descriptor = accepted
     substitute = nil
     target = nil
     Self.disableNagle(descriptor)

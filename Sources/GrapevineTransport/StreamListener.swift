@@ -80,8 +80,9 @@ package final class StreamListener: Sendable {
   ///   connection.
   package func accept() throws(SystemError) -> (connection: StreamConnection, source: Endpoint)? {
     if let substitute { return try substitute.accept() }
-    guard let accepted = try System.accept(descriptor) else { return nil }
-    let source = accepted.source
-    return (StreamConnection(accepted), source)
+    var source = SocketAddress()
+    guard let accepted = try System.accept(descriptor, source: &source) else { return nil }
+    // If the peer has already disconnected, its address may be missing.
+    return (StreamConnection(accepted), source.endpoint ?? Endpoint(ipv4: 0, port: 0))
   }
 }

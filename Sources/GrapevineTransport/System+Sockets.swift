@@ -107,18 +107,15 @@ extension System {
 
   /// accept4(2), non-blocking and closed on exec; returns nil if no connection is pending.
   static func accept(
-    _ descriptor: borrowing Descriptor
-  ) throws(SystemError) -> AcceptedStream? {
+    _ descriptor: borrowing Descriptor,
+    source address: inout SocketAddress
+  ) throws(SystemError) -> Descriptor? {
     let raw = descriptor.rawValue
-    var address = SocketAddress()
     let accepted = try callNonBlocking("accept4") {
       address.withMutablePointer { grapevine_accept4(raw, $0, $1, socketFlags) }
     }
     guard let accepted else { return nil }
-    let stream = Descriptor(rawValue: accepted)
-    // If the peer has already disconnected, its address may be missing.
-    let source = address.endpoint ?? Endpoint(ipv4: 0, port: 0)
-    return AcceptedStream(descriptor: stream, source: source)
+    return Descriptor(rawValue: accepted)
   }
 
   /// setsockopt(2) with an integer.
@@ -235,20 +232,6 @@ extension System {
     let raw = descriptor.rawValue
     try call("shutdown") { shutdown(raw, CInt(SHUT_WR)) }
   }
-}
-
-/// An accepted connection and its source address.
-package struct AcceptedStream: ~Copyable {
-  package let descriptor: Descriptor
-  package let source: Endpoint
-
-  init(descriptor: consuming Descriptor, source: Endpoint) {
-    self.descriptor = descriptor
-    self.source = source
-  }
-
-  /// Transfers ownership of the descriptor to the caller.
-  consuming func consumeDescriptor() -> Descriptor { descriptor }
 }
 
 extension System {

@@ -12,18 +12,13 @@ internal import GrapevineCore
 /// thread-local address of `errno` and use that address on another thread.
 package enum System {
   /// Makes a system call, retrying on `EINTR` and throwing any other error.
-  @inline(never) @discardableResult
+  @discardableResult
   static func call<Result: BinaryInteger>(
     _ operation: StaticString,
     _ body: () -> Result
   ) throws(SystemError) -> Result {
-    while true {
-      let result = body()
-      guard result < 0 else { return result }
-      let code = errno
-      guard code != EINTR else { continue }
-      throw error(code, operation)
-    }
+    guard let result = try callNonBlocking(operation, body) else { throw error(EAGAIN, operation) }
+    return result
   }
 
   /// Like `call`, but returns nil if the system call would block.

@@ -16,9 +16,7 @@ struct QueryOutput {
     QueryOutput(isTerminal: isatty(STDOUT_FILENO) == 1) {
       guard try StandardOutput.write(all: $0) else { throw Closed() }
     } waitForNextPoll: {
-      // Request no events, so that poll(2) reports only when the output's reader has gone away.
-      var file = pollfd(fd: STDOUT_FILENO, events: 0, revents: 0)
-      if poll(&file, 1, 250) > 0 { throw Closed() }
+      if File.wait(on: STDOUT_FILENO, atMost: .milliseconds(250)) { throw Closed() }
     }
   }
 
