@@ -1,9 +1,9 @@
 internal import Glibc
 internal import GrapevineCommandLine
 
-/// Has the local node run a command, through its control socket.
+/// Sends a command's request to the local node's control socket, and reads the replies.
 struct ControlClient: PageSource {
-  /// The node isn't running or has no room, which can change.
+  /// The node isn't running or is at its client limit, so a retry may succeed.
   struct Unavailable: Error, CustomStringConvertible {
     let description: String
   }
@@ -12,7 +12,7 @@ struct ControlClient: PageSource {
   let style: ControlLine.Style
   /// How long the node may take to accept a request, and to answer a quick one.
   let timeout: Duration
-  /// Receives the reply `members`.
+  /// Receives the number of remote members, which the node reports to a watcher.
   var recordMembers: @Sendable (Int) -> Void = { _ in }
 
   var displayName: String { "\(Argument(path))" }

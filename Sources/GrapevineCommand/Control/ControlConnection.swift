@@ -23,8 +23,10 @@ final class ControlConnection: Sendable {
     activity = Locked((MachineClock.now, false))
   }
 
-  /// Since when the node has been waiting for the client; `never` while the client waits.
-  var idleSince: Instant { interpreter.isAwaited ? .never : activity.withLock { $0.idleSince } }
+  /// When the client became idle; `never` while it waits for the node.
+  var idleSince: Instant {
+    interpreter.hasPendingOutput ? .never : activity.withLock { $0.idleSince }
+  }
 
   /// Whether the client expects a reply, even if the node is leaving.
   var isBusy: Bool { activity.withLock { $0.isBusy } }
@@ -35,7 +37,7 @@ final class ControlConnection: Sendable {
     _ = send(SessionLine(error: CommandError(reason)).rendered(isJSON: true))
   }
 
-  /// Ends the connection at once, with a reason if the client has room for it.
+  /// Ends the connection at once, and sends the reason unless that would block.
   func drop(_ reason: String) {
     socket.offer(SessionLine(error: CommandError(reason)).rendered(isJSON: true))
     disconnect()
@@ -125,7 +127,7 @@ extension ControlConnection {
     return startTask(call ?? { 0 })
   }
 
-  /// Sends lists to a watcher, and shows its problems until it stops sending.
+  /// Sends lists to a watcher, and lists the problems that it reports until it disconnects.
   private func followValues(of key: String, after counts: [Int], to replies: RequestOutput)
     -> Task<Void, Never>
   {
@@ -182,6 +184,6 @@ extension ControlConnection {
     return true
   }
 
-  /// The bytes of replies that may wait for a command, which is enough for many large answers.
+  /// The most bytes of replies that are queued for a command; many large answers fit.
   private static var backlogLimit: Int { 64 << 20 }
 }

@@ -8,11 +8,11 @@ struct ControlLine: Sendable {
   enum Verb: String, Sendable {
     // Requests.
     case set, delete, reload, leave, broadcast, ask, reach, page, values
-    // What is wrong with a watcher's command, after `values`; an empty word means nothing.
+    // Sent after `values`: the problem of a watcher's command, or an empty word if it has none.
     case problem
     // Replies. `part` continues in the next line, so that no line is long.
     case part, output, diagnostic, exit
-    // A number that a watcher hands to the node's next instance.
+    // The number of remote members, which a watcher passes to the node's next instance.
     case members
   }
 

@@ -66,7 +66,7 @@ final class ControlServer: Sendable {
     }
   }
 
-  /// Makes room for the next node's socket.
+  /// Removes the socket's file, so that the next node can create its own.
   func removeFile() {
     hasRemovedFile.withLock {
       if !exchange(&$0, with: true), Self.info(path)?.st_ino == inode { unlink(path) }

@@ -9,18 +9,18 @@ struct ValueFeed: Sendable {
   let isJSON: Bool
   /// Until when an empty list may merely mean that the node hasn't met the other members yet.
   let settledAt: Instant
-  /// Whether it may mean so for as long as the node is alone, because its seeds didn't answer.
+  /// Whether the node's seeds didn't answer, so that it gives no empty list until it has a peer.
   var needsPeer: Bool = false
   /// The length of the last list from before the node's restart, and its `remoteCount`.
   var previous: (count: Int, remoteCount: Int) = (0, 0)
   /// Tells the watcher the ``ValueList/remoteCount``, which it remembers across such a restart.
   var reportRemoteCount: @Sendable (Int) -> Void = { _ in }
 
-  /// How long a change waits for others that have the same cause.
+  /// How long a change is delayed, so that related changes arrive in one list.
   private static let settlingTime: Duration = .milliseconds(200)
   /// The shortest time between two lists, and the pause after a failed roll call.
   private static let spacing: Duration = .seconds(1)
-  /// The number of random members that stand for all in a roll call.
+  /// The number of random members that a roll call samples.
   private static let rollCallSize: Int = 5
 
   /// Calls `report` with the first list that can be trusted, and then after changes.
@@ -110,7 +110,7 @@ struct ValueFeed: Sendable {
     }
   }
 
-  /// Returns whether most of a few members that count as live do answer.
+  /// Pings a sample of the live members, and returns whether most of them answer.
   private func callRoll() async -> Bool {
     let remote = peers.filter(isRemote)
     let peers = (remote.isEmpty ? peers : remote).shuffled().prefix(Self.rollCallSize)

@@ -26,7 +26,7 @@ struct ValueList {
   private struct Item {
     let id: MemberID
     let line: String
-    /// When the item goes; nil while its member has the value.
+    /// When the item is removed; nil while its member has the value.
     var keptUntil: Instant?
     var missingSince: Instant = .never
   }
@@ -63,12 +63,12 @@ struct ValueList {
   /// The number of members on other hosts that are available or expected back.
   var remoteCount: Int { [available, silent, lost].joined().count(where: \.value.isRemote) }
 
-  /// When the next kept value goes.
+  /// When the next kept value is removed.
   var nextDue: Instant { items.values.compactMap(\.keptUntil).min() ?? .never }
 
   var lines: [(member: String, line: String)] { items.values.map { ($0.id.name, $0.line) } }
 
-  /// Takes in all known members; values go only in ``prune(reachesMost:now:)``.
+  /// Records all known members; only ``prune(reachesMost:now:)`` removes values.
   mutating func record(_ samples: [Sample]) {
     let before = exchange(&available, with: [:])
     silent.merge(before) { $1 }
@@ -87,7 +87,7 @@ struct ValueList {
       lost.merge(absent) { $1 }
     }
     if !areMost(lost) { lost = [:] }
-    // A member that has deleted its key means it. One that has just returned may not have it yet.
+    // Drop a deleted key at once. A member that has just returned may not have its key yet.
     items = items.filter { key, item in
       item.keptUntil != nil || available[key]?.id != item.id || available[key]?.line != nil
     }

@@ -12,7 +12,7 @@ struct WatchCommand: Sendable {
   private let latest: Locked<[UInt8]?> = Locked(nil)
   private let wakeUps: (stream: AsyncStream<Void>, continuation: AsyncStream<Void>.Continuation) =
     AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
-  /// What is wrong with the command, and the connection to the node that shows it.
+  /// The command's current problem, and the connection to the node that lists it.
   private let health: Locked<(problem: String?, node: File?)> = Locked((nil, nil))
 
   /// The pause before a failed run is repeated, which doubles with each failure.
@@ -138,7 +138,7 @@ struct WatchCommand: Sendable {
     return try await command.run(input: list)
   }
 
-  /// Prints a problem and shows it on the node; nil takes it back.
+  /// Prints a problem and shows it on the node; nil clears it.
   private func report(_ problem: String?) {
     problem.map(Diagnostics.warn)
     updateHealth { $0.problem = problem }

@@ -28,19 +28,19 @@ struct ChildCommand: Sendable {
     (self.commandLine, self.stopTimeout) = (commandLine, stopTimeout)
   }
 
-  /// Creates a node's helper, which must not speak for the node to the service manager.
+  /// Creates a handler's or a check's command, which must not notify the service manager.
   init(shell command: Argument, stopTimeout: Duration) {
     self.init(commandLine: ["/bin/sh", "-c", command], stopTimeout: stopTimeout)
     hiddenVariables = [ServiceManager.variable]
   }
 
-  /// What a program's output is collected for.
+  /// The purpose of a program's output, which decides what happens beyond the size limit.
   enum OutputUse {
-    /// It is useless unless it is whole, so a program that prints too much is killed.
+    /// The output must be complete, so a program that prints too much is killed.
     case answer
-    /// Its beginning is enough.
+    /// The output is truncated.
     case log
-    /// Its beginning is enough, and it includes standard error.
+    /// The output is truncated, and includes standard error.
     case reason
   }
 

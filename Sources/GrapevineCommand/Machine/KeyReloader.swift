@@ -8,7 +8,7 @@ final class KeyReloader: Sendable {
   private let file: KeyFile
   private let content: CommandHealth
   private let access: CommandHealth
-  /// What was last said about the file's mode; the lock also keeps reloads apart.
+  /// The last warning about the file's mode; the lock also serializes reloads.
   private let reported: Locked<String?> = Locked(nil)
 
   private static let accessCheckInterval: Duration = .seconds(20)

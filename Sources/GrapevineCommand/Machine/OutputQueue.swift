@@ -2,7 +2,7 @@ internal import Glibc
 internal import GrapevineCommandLine
 internal import GrapevineTransport
 
-/// Writes lines on a thread of its own, so that a reader that stalls blocks no decision.
+/// Writes lines on a thread of its own, so that a stalled reader never blocks the node.
 final class OutputQueue: Sendable {
   private struct State {
     var lines: [[UInt8]] = []
@@ -53,7 +53,7 @@ final class OutputQueue: Sendable {
     }
   }
 
-  /// Blocks while the queue is half full, for a caller whose lines the reader has asked for.
+  /// Blocks while the queue is half full, so that the answers to instructions aren't dropped.
   func waitForRoom() {
     state.wait { $0.size < Self.sizeLimit / 2 && $0.droppedCount == 0 ? () : nil }
   }

@@ -62,7 +62,7 @@ package struct StopSignals: Sendable {
         if !Self.stops.contains(signal) {
           if signal == SIGHUP { reload?() } else { job?.signal(signal) }
         } else if let firstAt {
-          // A terminal that closes isn't impatient, and it sends SIGHUP more than once.
+          // A closing terminal sends SIGHUP more than once, which is no second request.
           guard signal != SIGHUP, MachineClock.now >= firstAt + Self.echoTime else { continue }
           job?.kill()
           Self.exitProcess(signal)

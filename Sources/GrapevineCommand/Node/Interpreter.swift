@@ -13,8 +13,8 @@ final class Interpreter: Sendable {
     executor = Executor(session.node, session: session, output: output)
   }
 
-  /// Whether the source waits for lines, although it sends nothing.
-  var isAwaited: Bool { executor.isSubscribed || callCount.withLock { $0 > 0 } }
+  /// Whether a subscription or a call may still print lines.
+  var hasPendingOutput: Bool { executor.isSubscribed || callCount.withLock { $0 > 0 } }
 
   /// Blocks until each `send` and `ask` has printed its result.
   func waitForCalls() { callCount.wait { $0 == 0 ? () : nil } }

@@ -37,7 +37,7 @@ extension NodeSession {
     }
   }
 
-  /// Prepares a named pipe for its next writer, and returns true; lets go of any other input.
+  /// Reopens a named pipe for its next writer and returns true; closes any other input.
   private static func reopenInput() -> Bool {
     var (info, first): (stat, CChar) = (stat(), 0)
     let path = "/proc/self/fd/0"

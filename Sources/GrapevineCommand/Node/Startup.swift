@@ -4,22 +4,22 @@ internal import GrapevineTransport
 final class Startup: Sendable {
   private struct State {
     var isJoining: Bool
-    var uncheckedCount: Int
+    var pendingCheckCount: Int
 
-    var isReady: Bool { !isJoining && uncheckedCount == 0 }
+    var isReady: Bool { !isJoining && pendingCheckCount == 0 }
   }
 
   private let state: Locked<State>
 
   init(checkCount: Int) {
-    state = Locked(State(isJoining: true, uncheckedCount: checkCount))
+    state = Locked(State(isJoining: true, pendingCheckCount: checkCount))
   }
 
   var isReady: Bool { state.withLock { $0.isReady } }
 
   func finishJoin() { update { $0.isJoining = false } }
 
-  func finishCheck() { update { $0.uncheckedCount -= 1 } }
+  func finishCheck() { update { $0.pendingCheckCount -= 1 } }
 
   /// Blocks until the node is ready.
   func wait() { state.wait { $0.isReady ? () : nil } }

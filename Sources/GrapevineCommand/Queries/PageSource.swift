@@ -24,7 +24,7 @@ extension PageSource {
     return answer
   }
 
-  /// Does the same, but gives the members a moment to name their releases.
+  /// Fetches the object, and retries briefly while the node waits for its members' releases.
   func getWithReleases(_ path: String, having field: String) throws -> JSON {
     var answer = try get(path, having: field)
     for milliseconds: UInt32 in [10, 60, 330] where answer.isTrue("expectsReleases") {

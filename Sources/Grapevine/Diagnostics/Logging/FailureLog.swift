@@ -34,7 +34,7 @@ final class FailureLog: Sendable {
     )
   }
 
-  /// Records a response, if it tells of a failure on this node.
+  /// Records a response if it reports a failure on this node.
   func record(_ response: CallResponse, to call: IncomingCall) {
     let topic = call.message.topic
     if let reason = response.errorText {

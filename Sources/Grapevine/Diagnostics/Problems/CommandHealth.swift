@@ -26,7 +26,7 @@ package final class CommandHealth: Sendable {
     commands?.withLock { [key] in $0.removeAll { $0 == key } }
   }
 
-  /// Shows what is wrong; nil means that the command works.
+  /// Lists the command's problem; nil means that the command works.
   package func show(_ cause: String?) {
     guard let cause else { return board.end(key) }
     board.record(Problem(kind, name, cause: cause, cure: cure), variant: key.variant, .lasting)

@@ -2,7 +2,7 @@ import GrapevineCore
 
 // Lists problems, and logs their beginnings and ends.
 extension NodeLog {
-  /// The fields that a problem has elsewhere, or that differ between members with one cause.
+  /// The fields that a problem's cause omits, so that members with the same cause report one text.
   private static let omittedFields: [String] = ["fix", "member", "count", "duration"]
 
   /// Lists and logs a problem; don't call this under the engine's lock.

@@ -15,7 +15,7 @@ final class ProblemBoard: Sendable {
 
   var current: [Problem] { state.withLock { $0.list.problems(at: MonotonicClock.now()) } }
 
-  /// Records that a problem shows, and returns whether to log it.
+  /// Records an occurrence of a problem, and returns whether to log it.
   @discardableResult
   func record(
     _ problem: Problem,

@@ -8,7 +8,7 @@ struct StatusRoutes: Sendable {
   let startedAt = MonotonicClock.now()
   /// The time by which the program has had the chance to call `serve`.
   let workStartsBy: Locked<Instant> = Locked(.zero)
-  /// The commands whose metric shows a zero while they work.
+  /// The running commands, whose problem metric is exported as zero while they are healthy.
   let commands: Locked<[ProblemList.Key]> = Locked([])
 
   func respond(to request: HTTPRequest, for node: Node) throws(HTTPResponse) -> HTTPResponse {
