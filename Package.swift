@@ -90,7 +90,7 @@ let testing: [Target] = [
 
 /// The command `grapevine`.
 let command: [Target] = [
-  .target(name: "GrapevineCommandLine", dependencies: ["GrapevineCore", "GrapevineHashing"]),
+  .target(name: "GrapevineCommandLine", dependencies: ["GrapevineCore"]),
   .target(name: "CGrapevineChild"),
   .target(
     name: "GrapevineCommand",

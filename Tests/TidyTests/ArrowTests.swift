@@ -73,7 +73,7 @@ private let arrows = [
       "NIOCore", "NIOPosix", "NIOSSL", "NIOTLS", "SwiftASN1", "Glibc",
     ]
   ),
-  Arrow("Sources/GrapevineCommandLine", ["GrapevineCore", "GrapevineHashing", "Glibc"]),
+  Arrow("Sources/GrapevineCommandLine", ["GrapevineCore", "Glibc"]),
   Arrow(
     "Sources/GrapevineCommand",
     [

@@ -1,6 +1,4 @@
-internal import GrapevineHashing
-
-/// Parses and formats command-line values: durations, sizes, counts, seeds and paths.
+/// Parses and formats command-line values: durations, counts and paths.
 package enum ValueText {
   /// The duration units and their lengths in nanoseconds, from the longest to the shortest.
   fileprivate static let units: [(name: String, scale: Int64)] = [
@@ -38,17 +36,6 @@ package enum ValueText {
     return low...high
   }
 
-  /// Parses a size in bytes such as `4096`, `64KiB` or `1MiB`.
-  ///
-  /// - Throws: ``ValueProblem`` if a comma is not a thousands separator; see ``count(_:)``.
-  package static func size(_ text: String) throws -> Int? {
-    let units = [("KiB", 1_024), ("MiB", 1_048_576)]
-    let (unit, scale) = units.first { text.hasSuffix($0.0) } ?? ("", 1)
-    guard let number = try count(String(text.dropLast(unit.count))) else { return nil }
-    let (product, overflow) = number.multipliedReportingOverflow(by: scale)
-    return overflow ? nil : product
-  }
-
   /// Parses a nonnegative integer; `10_000` and `10,000` both mean 10000.
   ///
   /// - Throws: ``ValueProblem`` if a comma is not a thousands separator, because many people write
@@ -57,7 +44,7 @@ package enum ValueText {
     try wholeNumber(text).flatMap { Int(exactly: $0) }
   }
 
-  private static func wholeNumber(_ text: String) throws -> UInt64? {
+  package static func wholeNumber(_ text: String) throws -> UInt64? {
     let groups = text.split(separator: ",", omittingEmptySubsequences: false)
     let digits = groups.count > 1 ? groups.joined(separator: "") : text.filter { $0 != "_" }
     guard digits.utf8.allSatisfy(isDigit) else { return nil }
@@ -70,27 +57,8 @@ package enum ValueText {
     return UInt64(digits)
   }
 
-  private static func isDigit(_ byte: UInt8) -> Bool {
+  package static func isDigit(_ byte: UInt8) -> Bool {
     UInt8(ascii: "0")...UInt8(ascii: "9") ~= byte
-  }
-
-  /// Parses a comma-separated list of up to 100 integers, each in `range`.
-  package static func counts(_ text: String, in range: ClosedRange<Int>) -> [Int]? {
-    let parts = text.split(separator: ",", omittingEmptySubsequences: false)
-    let counts = parts.compactMap { try? count(String($0)) }.filter(range.contains)
-    return counts.count == parts.count && counts.count <= 100 ? counts : nil
-  }
-
-  /// Parses a random seed, given in decimal, as `0x…`, or as a 40-digit commit ID to be hashed.
-  ///
-  /// - Throws: ``ValueProblem`` if a comma is not a thousands separator; see ``count(_:)``.
-  package static func seed(_ text: String) throws -> UInt64? {
-    if text.utf8.count == 40, text.utf8.allSatisfy({ isDigit($0) || 0x61...0x66 ~= $0 }) {
-      return XXH64.hash(text.utf8)
-    }
-    guard text.hasPrefix("0x") else { return try wholeNumber(text) }
-    let digits = text.dropFirst(2)
-    return digits.first == "+" ? nil : UInt64(digits, radix: 16)
   }
 
   /// Validates a file path; nil if it is empty or contains control characters.
@@ -105,12 +73,6 @@ package enum ValueText {
   /// Parses digits with at most one decimal point; rejects signs, exponents and `inf`.
   package static func decimal(_ text: some StringProtocol) -> Double? {
     text.utf8.allSatisfy { isDigit($0) || $0 == UInt8(ascii: ".") } ? Double(String(text)) : nil
-  }
-
-  /// Formats a range in the syntax that ``durations(_:)`` parses.
-  package static func text(_ durations: ClosedRange<Duration>) -> String {
-    let bounds = [durations.lowerBound, durations.upperBound].map(\.text)
-    return bounds[0] == bounds[1] ? bounds[0] : bounds.joined(separator: "..")
   }
 }
 

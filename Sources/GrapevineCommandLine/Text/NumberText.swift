@@ -21,13 +21,6 @@ package enum NumberText {
     return text
   }
 
-  /// Formats a time in milliseconds.
-  ///
-  /// Times below 10 ms get three decimals, times below a second get one, and longer times get none.
-  package static func milliseconds(_ value: Double) -> String {
-    fixed(value, value < 10 ? 3 : value < 1_000 ? 1 : 0)
-  }
-
   /// Formats a size in B, KiB or MiB.
   package static func bytes(_ count: Int) -> String {
     switch count.magnitude {
@@ -41,7 +34,4 @@ package enum NumberText {
 extension Double {
   /// Formats the number with exactly `digits` decimals.
   package func fixed(_ digits: Int) -> String { NumberText.fixed(self, digits) }
-
-  /// The number as a size in B, KiB or MiB.
-  package var asBytes: String { NumberText.bytes(Int(rounded())) }
 }
