@@ -213,6 +213,7 @@ let tests: [Target] = [
       "Grapevine", "GrapevineTesting", "GrapevineTransport", "TestNodes", "TestSupport",
     ]
   ),
+  .testTarget(name: "GrapevineCommandLineTests", dependencies: ["GrapevineCommandLine"]),
   .testTarget(
     name: "GrapevineCommandTests",
     dependencies: [

@@ -19,32 +19,7 @@ import Testing
     #expect(Percentiles([]) == nil)
   }
 
-  @Test func `numbers are rounded to the requested number of digits`() {
-    #expect(NumberText.fixed(1.005, 2) == "1.00")
-    #expect(NumberText.fixed(2.5, 0) == "3")
-    #expect(NumberText.fixed(0.0625, 3) == "0.063")
-    #expect(NumberText.fixed(-0.001, 2) == "0.00")
-    #expect(NumberText.fixed(-1.25, 1) == "-1.3")
-    #expect(NumberText.trimmed(1.5, 6) == "1.5")
-    #expect(NumberText.trimmed(100, 6) == "100")
-    #expect(NumberText.bytes(262_144) == "256.0 KiB")
-  }
-
-  @Test func `a table aligns its columns`() {
-    let rows = [["ms", "p50", "max"], ["until all hold it", "9.5", "1200"], ["half", "-", ""]]
-    #expect(
-      TextTable.lines(rows) == [
-        "ms                  p50    max",
-        "until all hold it   9.5   1200",
-        "half                  -",
-      ]
-    )
-  }
-
-  @Test func `text wraps between words`() {
-    #expect(TextLayout.wrapped("one two  three four", 8) == ["one two", "three", "four"])
-    #expect(TextLayout.wrapped("incomprehensible", 4) == ["incomprehensible"])
-    #expect(TextLayout.wrapped("", 8).isEmpty)
+  @Test func `the line of problems names at most three`() {
     #expect(Measurement.problemLines([]).isEmpty)
     #expect(
       Measurement.problemLines(["a", "b", "c", "d", "e"])
@@ -69,29 +44,8 @@ import Testing
     #expect(SharePlot.lines([0, 0], of: 2)[0].hasSuffix("█"))
   }
 
-  @Test func `JSON output preserves member order and escapes strings`() {
-    let value = JSON.object([
-      ("scenario", .string("a\"b\\c\n\u{1}é")),
-      ("nodes", .integer(64)),
-      ("seed", .unsigned(.max)),
-      ("loss", .number(0.25)),
-      ("hops", .null),
-      ("bad", .number(.nan)),
-      ("propagation_ms", Percentiles([1.5]).json),
-    ])
-    #expect(
-      value.text == """
-        {
-          "scenario": "a\\"b\\\\c\\n\\u0001é",
-          "nodes": 64,
-          "seed": 18446744073709551615,
-          "loss": 0.25,
-          "hops": null,
-          "bad": null,
-          "propagation_ms": {"p50": 1.5, "p95": 1.5, "p99": 1.5, "max": 1.5}
-        }
-        """
-    )
+  @Test func `percentiles are written as a JSON object, or as null without samples`() {
+    #expect(Percentiles([1.5]).json.line == #"{"p50": 1.5, "p95": 1.5, "p99": 1.5, "max": 1.5}"#)
     #expect(Percentiles([]).json.text == "null")
   }
 

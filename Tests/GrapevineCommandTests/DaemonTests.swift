@@ -132,15 +132,6 @@ import Testing
     }
   }
 
-  @Test func `a duration can have several parts`() {
-    for text in ["1m30s", "1min 30s", "0h1m29s1000ms"] {
-      #expect(ValueText.duration(text) == .seconds(90))
-    }
-    for text in ["1m30", "30s1m", "1s1s", "1ms ", "m30s"] {
-      #expect(ValueText.duration(text) == nil)
-    }
-  }
-
   @Test func `errors don't repeat a huge word`() throws {
     let word = String(repeating: "x", count: 100_000)
     let node = try Node(Node.Configuration(bind: "127.0.0.1:0"))

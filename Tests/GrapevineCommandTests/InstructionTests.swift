@@ -144,13 +144,4 @@ import Testing
     #expect(texts.map { Base64.text(of: $0) } == expected)
     #expect(Base64.text(of: [0xFB, 0xFF]) == "+/8=")
   }
-
-  @Test func `a nested JSON value can be printed on one line`() {
-    let value = JSON.object([
-      ("a", .array([.boolean(true), .null, .string("\n")])),
-      ("b", .object([("c", .boolean(false))])),
-      ("d", .array([])),
-    ])
-    #expect(value.line == #"{"a": [true, null, "\n"], "b": {"c": false}, "d": []}"#)
-  }
 }

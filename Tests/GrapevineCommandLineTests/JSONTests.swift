@@ -1,10 +1,47 @@
 import Testing
 
-@testable import EvalScenarios
-@testable import GrapevineCommand
 @testable import GrapevineCommandLine
 
-@Suite struct JSONReadingTests {
+@Suite struct JSONTests {
+  @Test func `JSON output preserves member order and escapes strings`() {
+    let value = JSON.object([
+      ("scenario", .string("a\"b\\c\n\u{1}é")),
+      ("nodes", .integer(64)),
+      ("seed", .unsigned(.max)),
+      ("loss", .number(0.25)),
+      ("hops", .null),
+      ("bad", .number(.nan)),
+      ("propagation_ms", ["p50": 1.5, "max": 1.5]),
+    ])
+    #expect(
+      value.text == """
+        {
+          "scenario": "a\\"b\\\\c\\n\\u0001é",
+          "nodes": 64,
+          "seed": 18446744073709551615,
+          "loss": 0.25,
+          "hops": null,
+          "bad": null,
+          "propagation_ms": {"p50": 1.5, "max": 1.5}
+        }
+        """
+    )
+  }
+
+  @Test func `a nested JSON value can be printed on one line`() {
+    let value = JSON.object([
+      ("a", .array([.boolean(true), .null, .string("\n")])),
+      ("b", .object([("c", .boolean(false))])),
+      ("d", .array([])),
+    ])
+    #expect(value.line == #"{"a": [true, null, "\n"], "b": {"c": false}, "d": []}"#)
+  }
+
+  @Test func `unprintable characters are escaped, and markup is not`() {
+    let text = "<\u{7f}\u{202e}\u{e0001}>"
+    #expect(text.json.line == #""<\u007f\u202e\udb40\udc01>""#)
+  }
+
   @Test func `a value survives writing and parsing`() throws {
     let value = JSON.object([
       ("none", .null), ("yes", .boolean(true)), ("no", .boolean(false)), ("least", .integer(.min)),
