@@ -7,13 +7,13 @@ source .ci/lib/eval.sh
 # The metrics of a node that knows another must pass `promtool check metrics`.
 prometheus_reads() {
   local text=$results/prometheus first=$results/first-node address waiting
-  sleep 30 | "$eval_program" node --bind 127.0.0.1:0 --name first >"$first" &
+  sleep 30 | "$grapevine_program" node --bind 127.0.0.1:0 --name first >"$first" &
   for ((waiting = 0; waiting < 100; waiting++)); do
     address=$(grep -aoE -- '--join [0-9.:]+' "$first" | cut -d ' ' -f 2) && break
     sleep 0.1
   done
   { sleep 3; echo prometheus; echo leave; } |
-    "$eval_program" node --bind 127.0.0.1:0 --name second --join "$address" >"$text.said"
+    "$grapevine_program" node --bind 127.0.0.1:0 --name second --join "$address" >"$text.said"
   kill %sleep 2>/dev/null || true
   sed -nE 's/^ *(# |grapevine_)/\1/p' "$text.said" >"$text"
   grep -q '^grapevine_peer_phi{peer="first"}' "$text"
@@ -34,7 +34,6 @@ evaluated idle --network loopback --nodes 64 --duration 5s
 evaluated sync --network loopback --keys 10000 --runs 2
 evaluated sync --live --network loopback --nodes 8 --keys 10000 --runs 1
 evaluated detect --network loopback --nodes 64 --runs 2 --kill both
-evaluated throughput --network loopback --nodes 16 --duration 5s
 evaluated load --network loopback --nodes 64 --duration 5s
 evaluated compare push --network loopback --nodes 8 --runs 1 --duration 1s --interval 100ms
 evaluated messages --speed

@@ -11,7 +11,6 @@ exits_with 2 "$eval_program" simulate --fault never-judge
 
 evaluated idle --duration 1h --loss 0.25
 grep -E '"false_down": 0,?$' "$results/evaluated.json" || fail "a live member was declared down"
-evaluated compare-detection --runs 2
 same_twice locks --runs 5
 same_twice simulate-locks --runs 25
 same_twice simulate-locks --majority --runs 25

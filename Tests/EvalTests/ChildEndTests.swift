@@ -27,7 +27,7 @@ import Testing
     let folder = try TemporaryFolder()
     let number = "\(folder.path)/number"
     let script = """
-      GRAPEVINE_EVAL_PARENT=$$ '\(try builtProgram("eval"))' node --bind 127.0.0.1:0 &
+      GRAPEVINE_EVAL_PARENT=$$ '\(try builtProgram("eval"))' exits --member-of none &
       echo $! >\(number)
       wait
       """
@@ -35,8 +35,8 @@ import Testing
       ["/bin/sh", "-c", script],
       environment: libraries
     )
-    // The child prints "started" only after it has arranged to exit with its parent.
-    #expect(waits { parent.output.contains("started") })
+    // The child prints "ready" only after it has arranged to exit with its parent.
+    #expect(waits { parent.output.contains("ready") })
     let child = try #require(Int(readFile(number).filter(\.isNumber)))
     #expect(ProcessMemory.resident(of: child) > 0)
     parent.kill()
@@ -61,7 +61,7 @@ import Testing
       ["/usr/bin/env", "--default-signal", program] + [
         "processes", "--nodes=5", "--interval=100ms", "--slow-interval=100ms",
       ],
-      environment: libraries + ["TMPDIR=\(inside.path)"]
+      environment: libraries + ChildProgram.inherited(["PATH"]) + ["TMPDIR=\(inside.path)"]
     )
     let number = child.pid
     #expect(waits { entries(inside.path).count == 3 && children(of: number).count == 3 })

@@ -157,9 +157,9 @@ import Testing
   @Test func `help also works as a subcommand`() throws {
     #expect(try Command(arguments: ["help"]) == .help(nil))
     #expect(try Command(arguments: ["help", "all"]) == .fullHelp)
-    #expect(try Command(arguments: ["help", "node"]) == .nodeHelp)
     #expect(try Command(arguments: ["help", "update", "--help"]) == .help(.propagate))
     #expect(failure(["help", "synk"])?.contains("no help on “synk” (did you mean sync?)") == true)
+    #expect(failure(["--json", "x", "help"])?.contains("must be the first word") == true)
     #expect(failure(["help", "idle", "sync"]) == "help takes one scenario, or all")
   }
 

@@ -32,7 +32,7 @@ import Testing
     #expect(try options("partition", "--length=24h").length == .seconds(86_400))
     #expect(try options("partition", "--shape=60/4").shape == .sides([60, 4]))
     #expect(try options("churn", "--expiry=5s").expiry == .seconds(5))
-    #expect(try options("throughput", "--rate=100").rate == 100)
+    #expect(try options("load", "--rate=100").rate == 100)
     #expect(try options("idle", "--one-way-cuts=16").oneWayCuts == 16)
     #expect(try options("--push=off").push == .off)
     #expect(try options("--push=on").push == .tree)
@@ -41,8 +41,6 @@ import Testing
   @Test func `shared options have a separate default in each scenario`() throws {
     #expect(try options("churn").duration == .seconds(600))
     #expect(try options("churn", "--network=loopback").duration == .seconds(60))
-    #expect(try options("throughput").duration == .seconds(20))
-    #expect(try options("throughput").keyCount == 1_000)
     #expect(try options("sync").keyCount == 10_000)
     #expect(try options("idle", "--duration=24h").duration == .seconds(86_400))
   }
@@ -78,7 +76,7 @@ import Testing
     for scenario in Scenario.allCases {
       var options = Options(scenario: scenario)
       options.network = .loopback
-      options.givenNodes = scenario == .compareDetection ? 1_000 : 10_000
+      options.givenNodes = 10_000
       options.shape = .halves
       options.givenSeed = .max
       let lines = Evaluation.heading(options)

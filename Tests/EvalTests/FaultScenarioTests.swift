@@ -154,7 +154,7 @@ import Testing
   }
 
   @Test(.slow) func `every fault scenario gives the same results for the same seed`() throws {
-    for scenario in [Scenario.detect, .partition, .churn, .throughput] {
+    for scenario in [Scenario.detect, .partition, .churn] {
       var options = options(scenario)
       options.givenDuration = .seconds(10)
       options.rate = 100
@@ -163,19 +163,10 @@ import Testing
     }
   }
 
-  @Test func `one update in one second is reported as a rate of one`() throws {
-    var options = options(.throughput)
-    options.givenDuration = .seconds(1)
-    options.rate = 1
-    let outcome = try measure(options)
-    #expect(outcome.failures.isEmpty)
-    #expect(figure(outcome, "updates_per_s") == .number(1))
-  }
-
   @Test func `reaching less than 90 percent of the requested rate is a failure`() {
-    #expect(Throughput.shortfall(1, 900, in: 10, of: 100) == nil)
+    #expect(Experiment.shortfall(1, 900, in: 10, of: 100) == nil)
     #expect(
-      Throughput.shortfall(2, 899, in: 10, of: 100)
+      Experiment.shortfall(2, 899, in: 10, of: 100)
         == "run 2: only 90 updates/s, less than 90 % of 100"
     )
   }

@@ -1,5 +1,4 @@
 @testable import EvalScenarios
-@testable import GrapevineCommand
 @testable import GrapevineCommandLine
 @testable import eval
 
@@ -24,14 +23,6 @@ func options(_ arguments: String...) throws -> Options {
   return options
 }
 
-/// Parses the arguments of `eval node`, and returns its options.
-func nodeOptions(_ arguments: [Argument]) throws -> NodeOptions {
-  guard case .node(let rest) = try Command(arguments: ["node"] + arguments) else {
-    throw UsageError("something else was read")
-  }
-  return try NodeOptions(arguments: rest, of: Program.node)
-}
-
 /// Returns the error message for an invalid command line, or nil for a valid one.
 func failure(_ arguments: [String]) -> String? {
   failure(of: arguments.map { Argument($0) })
@@ -41,7 +32,6 @@ func failure(_ arguments: [String]) -> String? {
 func failure(of arguments: [Argument]) -> String? {
   do {
     switch try Command(arguments: arguments) {
-    case .node(let rest): _ = try NodeOptions(arguments: rest, of: Program.node)
     case .run(let options) where options.scenario == .bench: try Bench.validate(options)
     case .run(let options) where options.scenario == .simulate: try Simulate.validate(options)
     default: break

@@ -87,14 +87,6 @@ import Testing
           "peak_packets_per_s", "idle_packets_per_s", "peak_over_idle",
         ]
       ),
-      (
-        .throughput,
-        [
-          "equal_ms", "updates_per_s", "writer_pushes_per_s", "writer_push_packets_per_s",
-          "pulls_per_node", "streams_per_node", "push_packets_per_node", "bytes_per_node_per_s",
-          "converged",
-        ]
-      ),
     ]
   )
   func `each scenario converges and reports exactly the expected fields`(

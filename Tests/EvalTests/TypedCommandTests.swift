@@ -1,9 +1,7 @@
-import Grapevine
 import GrapevineCore
 import Testing
 
 @testable import EvalScenarios
-@testable import GrapevineCommand
 @testable import GrapevineCommandLine
 @testable import eval
 
@@ -14,13 +12,6 @@ import Testing
     Argument(bytes: Array(before.utf8) + [0xFC] + Array(after.utf8))
   }
 
-  @Test(arguments: ["--name", "--label", "--bind", "--join", "--advertise", "--state"])
-  func `a node option that isn't UTF-8 is rejected with the option's name`(name: String) {
-    let answer = "\(name) is “M\\xfcller”: it must be UTF-8"
-    #expect(failure(of: ["node", latin("\(name)=M", "ller")]) == answer)
-    #expect(failure(of: ["node", Argument(name), latin("M", "ller")]) == answer)
-  }
-
   @Test func `a scenario argument that isn't UTF-8 is rejected`() {
     let file = failure(of: [latin("--json=M", ".json")])
     #expect(file == "--json is “M\\xfc.json”: it must be UTF-8")
@@ -29,20 +20,11 @@ import Testing
     #expect(failure(of: [latin("--k", "=1")])?.hasPrefix("eval has no option “--k\\xfc”") == true)
   }
 
-  @Test func `--set accepts arbitrary bytes in the value, but only UTF-8 in the key`() throws {
-    let options = try nodeOptions([latin("--set=city=M", "nchen"), latin("--set=x=", "=")])
-    #expect(options.initialKeys.map(\.key) == ["city", "x"])
-    #expect(options.initialKeys[0].value == Array("M".utf8) + [0xFC] + Array("nchen".utf8))
-    #expect(options.initialKeys[1].value == [0xFC, UInt8(ascii: "=")])
-    let key = failure(of: ["node", latin("--set=h", "te=1")])
-    #expect(key?.hasPrefix("--set is “h\\xfcte=1”: it must be KEY=VALUE") == true)
-  }
-
   private static let commas = "; commas may only separate thousands, as in 2,500"
 
   @Test(arguments: [
     ("sync", "--nodes=2,5", ", for simulate 1 to 1000" + commas),
-    ("throughput", "--rate=0,5", "a whole number from 1 to 1000000" + commas),
+    ("load", "--rate=0,5", "a whole number from 1 to 1000000" + commas),
     ("sync", "--value-size=1,4KiB", "such as 100 or 4KiB" + commas),
     ("sync", "--big-value=0,5MiB", "such as 64KiB" + commas),
     ("sync", "--seed=1,5", "a full commit hash" + commas),
@@ -82,12 +64,6 @@ import Testing
     (["report", "x.html\r"], "the FILE.html of report is “x.html\\r”: it must be the name of a"),
     (["compare", "push\r"], "there is no set “push\\r” (did you mean push?)"),
     (["bench", "--only=wire\r"], "there is no benchmark “wire\\r” (did you mean wire?)"),
-    (["node", "--json\r"], "eval node has no option “--json\\r” (did you mean --json?)"),
-    (["node", "--interval=500ms\r"], "such as 500ms or 2s (did you mean 500ms?)"),
-    (["node", "--state=viewer\r"], "must be viewer or participant (did you mean viewer?)"),
-    (["node", "web-1\r"], "node takes only options, not “web-1\\r”"),
-    (["node", "--bind=x\r"], "--bind is “x\\r”"), (["node", "--join=1.2.3\r"], "“1.2.3\\r”"),
-    (["node", "--set=a\u{1B}[2J\r"], "--set is “a\\u{1b}[2J\\r”"),
   ])
   func `errors escape the carriage returns from a script with Windows line endings`(
     arguments: [String],
@@ -103,7 +79,7 @@ import Testing
     "--json\u{A0}x", "-json", "—json=x",
   ])
   func `an option with wrong dashes or stray spaces gets the right suggestion`(argument: String) {
-    for arguments in [[argument], ["idle", argument], ["node", argument]] {
+    for arguments in [[argument], ["idle", argument]] {
       let failure = failure(arguments)
       #expect(failure?.contains("(did you mean --json?)") == true, "\(failure ?? "taken")")
     }
@@ -113,19 +89,5 @@ import Testing
   @Test func `an option isn't consumed as the value of the previous option`() {
     #expect(failure(["sync", "--json", "--live"])?.hasPrefix("--json needs a value") == true)
     #expect(throws: Never.self) { try options("sync", "--json=--live") }
-  }
-
-  @Test func `the name and label are passed on verbatim, and join addresses are trimmed`() throws {
-    let options = try nodeOptions([
-      "--name= web-1\r\n", "--label=prod\n", "--join=10.0.0.7 ", "--join=\tb:7000\r",
-    ])
-    #expect(options.configuration.name == " web-1\r\n")
-    #expect(options.configuration.gossip.label == "prod\n")
-    #expect(options.joinAddresses == ["10.0.0.7", "b:7000"])
-  }
-
-  @Test func `port 0 is recognized as random despite surrounding whitespace`() throws {
-    let options = try nodeOptions(["--bind=:0\r"])
-    #expect(options.name == "\(ProcessIdentity.hostName)-\(ProcessIdentity.pid)")
   }
 }

@@ -121,7 +121,6 @@ private let arrows = [
     }
     let allowed = [
       "Bench/Thresholds", "Machine/TemporaryFolder", "Page/Report", "Processes/ProcessTrial",
-      "Program",
     ]
     #expect(users.map(\.path) == allowed.map { "eval/Main/\($0).swift" })
   }

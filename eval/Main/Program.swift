@@ -1,13 +1,10 @@
 internal import EvalScenarios
 internal import Glibc
-internal import GrapevineCommand
 internal import GrapevineCommandLine
 
 /// The entry point of `eval`, which dispatches the command line to a scenario.
 @main
 enum Program {
-  static let node = NodeProgram(name: "eval", command: "swift run -c release eval")
-
   /// Exits with one of the statuses that the help lists.
   static func main() {
     ParentProcess.exitWithParent()
@@ -24,8 +21,6 @@ enum Program {
     case .help(let scenario): StandardOutput.write(Help.text(scenario) + "\n")
     case .fullHelp: StandardOutput.write(Help.fullText + "\n")
     case .version: StandardOutput.write(VersionText.text + "\n")
-    case .nodeHelp: StandardOutput.write(node.help + "\n")
-    case .node(let arguments): return try node.run(arguments)
     case .tour: StandardOutput.write(lines: try Tour(progress: Progress()).run())
     case .run(let options): return try run(options)
     }

@@ -14,13 +14,12 @@ import Testing
     // Long enough that no process is starved of processor time for a whole interval.
     options.interval = .milliseconds(200)
     options.slowInterval = .milliseconds(300)
-    let program = try builtProgram("eval")
     let outcome = try await BlockingThread.run { [options] in
       let progress = Progress(isTerminal: false, write: { _ in })
       let measurement = Measurement(options: options, progress: progress) { options, seed in
         try LoopbackCluster(options, seed: seed)
       }
-      return try Processes.run(measurement, program: program)
+      return try Processes.run(measurement)
     }
     // A debug or sanitizer build may exceed the memory limit.
     #expect(outcome.failures.allSatisfy { $0.contains("bytes of memory") })
@@ -61,14 +60,13 @@ import Testing
     options.givenNodes = 5
     options.givenDuration = .seconds(1)
     options.interval = .milliseconds(100)
-    let program = try builtProgram("eval")
     let error = await #expect(throws: CommandError.self) {
       try await BlockingThread.run { [options] in
         let progress = Progress(isTerminal: false, write: { _ in })
         let measurement = Measurement(options: options, progress: progress) { options, seed in
           try LoopbackCluster(options, seed: seed)
         }
-        let trial = try ProcessTrial(measurement, program: program)
+        let trial = try ProcessTrial(measurement)
         trial.processes[1].program.kill()
         _ = try trial.measure()
       }

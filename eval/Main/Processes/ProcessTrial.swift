@@ -8,20 +8,23 @@ internal import GrapevineCore
 final class ProcessTrial {
   private let experiment: Experiment
   private var cluster: any Cluster { experiment.cluster }
-  /// The child processes, which run `eval node`; the first one is the victim.
+  /// The child processes, which run `grapevine node`; the first one is the victim.
   private(set) var processes: [(name: String, program: ChildProgram)] = []
 
   /// Starts the in-process nodes and then the child processes, and waits until they all know each
   /// other.
-  init(_ measurement: Measurement, program: String) throws {
+  init(_ measurement: Measurement) throws {
+    let program = try Self.findGrapevine()
     let options = measurement.options
     experiment = Experiment(measurement)
     try experiment.start(options.nodes - Options.processCount, recordingDownReports: true)
     _ = try experiment.bootstrap()
     let address = cluster.read(experiment.nodes[0]) { engine, _ in "\(engine.localEndpoint)" }
     let words = [program, "node", "--bind", "127.0.0.1:0", "--join", address, "--json"]
+    let environment = ChildProgram.inherited(["LD_LIBRARY_PATH"])
     processes = try (1...Options.processCount).map { "process-\($0)" }.map { name in
-      (name, try ChildProgram(words + ["--name", name, "--interval", options.interval.text]))
+      let words = words + ["--name", name, "--interval", options.interval.text]
+      return (name, try ChildProgram.tethered(words, environment: environment))
     }
     experiment.phase = "at \(options.interval.text)"
     let known = try experiment.wait(
@@ -34,6 +37,22 @@ final class ProcessTrial {
     guard !known.contains(nil) else {
       throw CommandError("not all nodes knew all others \(experiment.timeoutSuffix)\(errorSuffix)")
     }
+  }
+
+  /// Returns the path of the program `grapevine` in the folder of this program.
+  private static func findGrapevine() throws -> String {
+    guard let own = realpath("/proc/self/exe", nil) else {
+      throw CommandError(action: "resolve", path: "/proc/self/exe")
+    }
+    defer { free(own) }
+    let folders = String(cString: own).split(separator: "/").dropLast()
+    let path = "/" + (folders + ["grapevine"]).joined(separator: "/")
+    guard access(path, X_OK) == 0 else {
+      throw CommandError(
+        "\(path) is missing: run swift build --product grapevine, with the same options as for eval"
+      )
+    }
+    return path
   }
 
   /// Measures the idle cluster, then suspends one process and measures the detection time.

@@ -27,14 +27,12 @@ enum Processes {
     (Column("live members reported down", "false_down"), ""),
   ]
 
-  /// Runs the scenario, starting each child node as the `node` command of the executable `program`.
-  static func run(_ measurement: Measurement, program: String = "/proc/self/exe") throws -> Outcome
-  {
+  static func run(_ measurement: Measurement) throws -> Outcome {
     let (normal, slow) = (measurement.options.interval, measurement.options.slowInterval)
     var outcome = Outcome()
     let results = try [(normal, ""), (slow, "slow_")].map { interval, prefix in
       let part = measurement.subMeasurement(measurement.options.with { $0.interval = interval })
-      let figures = try ProcessTrial(part, program: program).measure()
+      let figures = try ProcessTrial(part).measure()
       outcome.figures += figures.members.map { (prefix + $0, $1) }
       outcome.failures += failures(figures).map { "at \(interval.text) \($0)" }
       return figures
@@ -56,7 +54,7 @@ enum Processes {
     if let memory = figures["process_rss_bytes"], memory >= claimedMemory {
       failures.append(
         "a process takes \(memory.fixed(0)) bytes of memory, and ckit claims 20 MB; Swift's shared "
-          + "libraries count too, unless eval is built with -c release --static-swift-stdlib"
+          + "libraries count too, unless it is built with -c release --static-swift-stdlib"
       )
     }
     if let count = figures["false_down"], count > 0 {

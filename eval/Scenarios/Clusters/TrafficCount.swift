@@ -8,8 +8,6 @@ package struct TrafficCount: Equatable {
   package var streamBytes = 0.0
   /// Streams opened.
   var streams = 0.0
-  /// Pushes started, for both the node's own updates and forwarded updates.
-  var pushes = 0.0
   var pushPackets = 0.0
   var pulls = 0.0
   /// The part of ``allBytes`` that went to other zones.
@@ -48,7 +46,6 @@ package struct TrafficCount: Equatable {
       packetBytes: merge(packetBytes, other.packetBytes),
       streamBytes: merge(streamBytes, other.streamBytes),
       streams: merge(streams, other.streams),
-      pushes: merge(pushes, other.pushes),
       pushPackets: merge(pushPackets, other.pushPackets),
       pulls: merge(pulls, other.pulls),
       crossingBytes: merge(crossingBytes, other.crossingBytes)
@@ -74,7 +71,6 @@ extension Cluster {
       sum.packetBytes += Double(metrics.packetBytesOut)
       sum.streamBytes += Double(metrics.streamBytesOut)
       sum.streams += Double(metrics.streamsOut)
-      sum.pushes += Double(metrics.pushesOut)
       sum.pushPackets += Double(metrics.pushPacketsOut)
       sum.pulls += Double(metrics.pullsOut)
       sum.crossingBytes += Double(crossingBytes(of: node))

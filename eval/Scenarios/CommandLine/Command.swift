@@ -11,10 +11,6 @@ package enum Command: Equatable, Sendable {
   /// The short demonstration that runs without arguments.
   case tour
   case run(Options)
-  /// The help for `eval node`.
-  case nodeHelp
-  /// Runs a node with the arguments that follow `node`.
-  case node([Argument])
 }
 
 extension Command {
@@ -22,17 +18,12 @@ extension Command {
   ///
   /// - Throws: ``UsageError``, which names the invalid argument and the accepted values.
   package init(arguments: [Argument]) throws {
-    let rest = arguments.filter { !$0.isGlobalOption }
     if arguments.isEmpty {
       self = .tour
     } else if arguments.first == "help" {
       self = try Command.help(on: arguments.dropFirst().filter { !$0.isHelp })
-    } else if rest.first != "node" {
-      self = try Command.parseScenarioCommand(arguments)
-    } else if arguments.contains(where: \.isHelp) {
-      self = .nodeHelp
     } else {
-      self = arguments.contains("--version") ? .version : .node(Array(rest.dropFirst()))
+      self = try Command.parseScenarioCommand(arguments)
     }
   }
 
@@ -40,9 +31,8 @@ extension Command {
     guard let topic = topics.first else { return .help(nil) }
     guard topics.count == 1 else { throw UsageError("help takes one scenario, or all") }
     if topic == "all" { return .fullHelp }
-    if topic == "node" { return .nodeHelp }
     if let scenario = Scenario(name: "\(topic)") { return .help(scenario) }
-    let names = Scenario.allNames + ["node", "all"]
+    let names = Scenario.allNames + ["all"]
     let advice = "eval help all lists the scenarios"
     throw UsageError(unknown: "help on", "\(topic)", among: names, advice: advice)
   }
@@ -83,12 +73,11 @@ extension Command {
 
   private static func parseScenario(_ word: String) throws -> Scenario {
     if let scenario = Scenario(name: word) { return scenario }
-    let commands = ["node", "help"]
-    guard !commands.contains(word) else {
-      throw UsageError("\(word) must be the first word, before all options")
+    guard word != "help" else {
+      throw UsageError("help must be the first word, before all options")
     }
-    let advice = "the scenarios are \(Scenario.allCases.names) and node"
-    throw UsageError(unknown: "scenario", word, among: Scenario.allNames + commands, advice: advice)
+    let advice = "the scenarios are \(Scenario.allCases.names)"
+    throw UsageError(unknown: "scenario", word, among: Scenario.allNames + ["help"], advice: advice)
   }
 }
 
@@ -164,8 +153,6 @@ extension Options {
   /// A description of the scenario's limit on `--nodes` if the value violates it, or else nil.
   private var violatedNodeLimit: String? {
     switch scenario {
-    // A run with 1,024 nodes takes about 20 s and 150 MB.
-    case .compareDetection where nodes > 1_024: "at most 1024"
     case .processes where nodes < Options.processCount + 2: "at least \(Options.processCount + 2)"
     case .survey where !(3...1_000 ~= nodes): "at least 3 and at most 1000"
     case .zones where nodes < 2 * zoneCount || nodes > 4_000:

@@ -13,7 +13,6 @@ extension Help {
 
   /// The most common uses, each as arguments that can be pasted after `eval`.
   static let examples = [
-    ("node --bind :7000 --name web-1", "run one real node and type commands to it"),
     ("propagate --loss 0.1", "time an update until all nodes have it"),
     ("detect --kill both", "time a crash until all nodes report it"),
     ("partition --length 2min", "time convergence after a network partition"),
@@ -51,17 +50,15 @@ extension Help {
     }
     let lines =
       [
-        purpose, "", "usage: \(command) [SCENARIO] [OPTIONS]", "       \(command) node [OPTIONS]",
-        "       \(command) help [SCENARIO|node|all]", "       \(command) --version",
+        purpose, "", "usage: \(command) [SCENARIO] [OPTIONS]",
+        "       \(command) help [SCENARIO|all]", "       \(command) --version",
       ]
-      + section("a real node:", [("node", "\(nodeSummary) (options: eval node --help)")], 21)
       + section("scenarios (default: propagate):", scenarios, 21)
       + section("options (eval SCENARIO --help lists those of one scenario):", options, 22)
       + section("exit status:", exitStatuses, 21)
     return lines.joined(separator: "\n")
   }
 
-  /// The exit statuses of `eval`; `eval node` documents its own separately.
   private static let exitStatuses = [
     ("0", "Success."),
     (

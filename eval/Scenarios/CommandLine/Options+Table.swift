@@ -31,7 +31,6 @@ extension Options {
         switch $0.scenario {
         case .simulate: "random, 1 to 100"
         case .sync: "2, with --live 64"
-        case .compareDetection: "8, 16, … 256"
         default: "\($0.nodes)"
         }
       }
@@ -124,7 +123,7 @@ extension Options {
         return times[0] == times[1] ? times[0] : "\(times[0]) simulated, \(times[1]) loopback"
       }
       .only(for: [
-        .idle, .churn, .throughput, .load, .simulate, .processes, .compare, .messages, .peers,
+        .idle, .churn, .load, .simulate, .processes, .compare, .messages, .peers,
       ]),
     Row("--slow-interval TIME", "The gossip interval of the second measurement.")
       .duration(\.slowInterval, "10ms..60min", "10s").only(for: [.processes]),
@@ -144,7 +143,7 @@ extension Options {
       .only(for: Scenario.withWorkload),
     Row("--keys N", "The number of keys. Each of --writers overwrites this many in turn.")
       .count(\.keyCount, 1...1_000_000)
-      .only(for: [.sync, .throughput, .shard, .ring, .reads] + Scenario.withWorkload),
+      .only(for: [.sync, .shard, .ring, .reads] + Scenario.withWorkload),
     Row("--value-size BYTES", "The size of each value.")
       .remark(for: .propagate, "it applies to the timed update.")
       .remark(for: .detect, "it applies to the background writes.")
@@ -152,7 +151,7 @@ extension Options {
         $0.valueSize = try ValueText.size($1.text()).validated((0...1_048_576).contains)
       }
       .describingDefault { $0.scenario == .propagate ? "about 15" : "\($0.valueSize)" }
-      .only(for: [.sync, .throughput] + Scenario.withWorkload),
+      .only(for: [.sync] + Scenario.withWorkload),
     Row("--big-value BYTES", "Makes one of the values this large.")
       .accepts("a number of bytes up to 1MiB, such as 64KiB") {
         $0.bigValueSize = try ValueText.size($1.text()).validated((0...1_048_576).contains)
@@ -205,7 +204,7 @@ extension Options {
     Row("--rate N", "The number of updates or broadcasts per second, of each node that writes.")
       .remark(for: .zones, "it is the rate of the whole busy cluster.")
       .count(\.rate, 1...1_000_000).only(
-        for: [.throughput, .messages, .zones] + Scenario.withWorkload
+        for: [.messages, .zones] + Scenario.withWorkload
       ),
     Row("--expiry TIME", "How long nodes list a member that left or is down.")
       .duration(\.expiry, "100ms..24h", "60s").describingDefault { _ in "60s" }

@@ -76,7 +76,7 @@ package struct Options: Sendable, Equatable {
     network = isReal ? .loopback : .simulated
     let hasWorkload = Scenario.withWorkload.contains(scenario)
     keyCount =
-      [Scenario.throughput: 1_000, .shard: 100_000, .reads: 100_000, .ring: 4_096, .messages: 1][
+      [Scenario.shard: 100_000, .reads: 100_000, .ring: 4_096, .messages: 1][
         scenario
       ]
       ?? (hasWorkload ? 1 : 10_000)
@@ -127,7 +127,6 @@ package struct Options: Sendable, Equatable {
     switch (scenario, network) {
     case (.processes, _), (.messages, _), (.load, _): .seconds(10)
     case (.peers, _): .seconds(15)
-    case (.throughput, _): .seconds(20)
     case (.simulate, _), (.locks, _), (.churn, .loopback): .seconds(60)
     case (.churn, .simulated): .seconds(600)
     case (_, .simulated): .seconds(30)

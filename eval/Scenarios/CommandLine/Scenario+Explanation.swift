@@ -58,11 +58,6 @@ extension Scenario {
     write has reached all nodes that were members at the time and are still live. A ghost is a \
     member that is gone, but still listed by a node 10 intervals after it should have expired.
     """,
-    .throughput: """
-    One node overwrites its keys in turn, at a steady rate. The result is the time from the last \
-    write until each node has it; then all values are compared. A run fails if the node reaches \
-    less than 90 % of --rate.
-    """,
     .load: """
     Random nodes overwrite their keys in turn for --duration; the writes are spread evenly in \
     time. Traffic is what the nodes send meanwhile, even if a link drops it. A packet counts with \
@@ -73,14 +68,6 @@ extension Scenario {
     Processor time is this process's, so it is measured on loopback only. After the last write \
     the nodes have --duration plus 60 intervals (at least 30 s) to agree. A run fails if they \
     don't, if a live member is declared down, or if the writers reach less than 90 % of --rate.
-    """,
-    .compareDetection: """
-    Measures a model of kite's failure detector, not Grapevine: phi over random gossip, direct \
-    contact only, threshold 20. First the model must reproduce the documented medians for 3, 8, \
-    32 and 64 nodes within 20 %; otherwise the exit status is 1. Then it gives the curve from 8 \
-    to 256 nodes, or the point at --nodes (at most 1024), for idle clusters. Detection takes \
-    from a crash until one other node considers the crashed node down. With N < 64 nodes there \
-    are 64 / N times as many runs as --runs says.
     """,
     .simulate: """
     Runs the production engine in a simulator. The seed determines the number of nodes, the \
@@ -193,8 +180,9 @@ extension Scenario {
     """,
     .processes: """
     Runs a cluster on 127.0.0.1 in which \(Options.processCount) nodes are separate processes \
-    (eval node) and all others share this one. While the cluster is idle, for --duration or 6 \
-    intervals, whichever is longer, it reads the memory of the processes and counts what the \
+    and all others share this one. The processes run grapevine node, so build that program to the \
+    same folder first. While the cluster is idle, for --duration or 6 intervals, whichever is \
+    longer, it reads the memory of the processes and counts what the \
     other nodes send, with 28 bytes of IP and UDP headers per packet. Then it stops one process, \
     so that it is silent as a dead host is, and takes the time until all nodes report it as down. \
     It does all this at --interval and again at --slow-interval, beside what ckit claims for 151 \

@@ -1,7 +1,6 @@
 /// The scenarios that `eval` can run, with their summaries and defaults.
 package enum Scenario: String, Sendable, CaseIterable {
-  case propagate, discover, bootstrap, detect, idle, sync, partition, churn, throughput, load
-  case compareDetection = "compare-detection"
+  case propagate, discover, bootstrap, detect, idle, sync, partition, churn, load
   case simulate, shard, locks, handover, ring, bench, processes, compare, report, scale, messages
   case exits, peers, survey, zones, reads
   case simulateMessages = "simulate-messages"
@@ -36,11 +35,9 @@ package enum Scenario: String, Sendable, CaseIterable {
     case .sync: ("time until a new node, or a whole cluster, has many keys", 2, 10)
     case .partition: ("time until all nodes agree after a network partition heals", 64, 3)
     case .churn: ("writes while nodes join, crash, leave and restart", 64, nil)
-    case .throughput: ("time until all nodes agree after a steady stream of updates", 64, nil)
     case .load: ("traffic and staleness while many nodes write", 64, nil)
     case .survey: ("random clusters, held against the promise on delay", 256, 200)
     case .zones: ("delays and traffic with and without zones, and the loss of one", 64, nil)
-    case .compareDetection: ("a model of kite's crash detection", 256, 10)
     case .simulate: ("random clusters with random faults, and all invariants checked", 64, nil)
     case .shard: ("placement algorithms: balance, moved keys, speed", 100, nil)
     case .locks: ("locks under crashes, restarts and partitions", 8, 100)
@@ -77,7 +74,7 @@ package enum Scenario: String, Sendable, CaseIterable {
   static let withRuns = allCases.filter { $0.outline.runs != nil }
 
   /// The scenarios that run one cluster on the network selected by `--network`.
-  static let withNetwork = configurable.filter { $0 != .compareDetection && $0 != .scale }
+  static let withNetwork = configurable.filter { $0 != .scale }
 
   /// The scenarios whose cluster is configured by the options, rather than fixed or generated from
   /// a seed.

@@ -43,9 +43,6 @@ extension Evaluation {
       let workers = options.usesMajority ? "majorities of 2 to 5" : "2 to \(options.nodes) workers"
       let group = options.drawsIslands ? "hosts with 1 to 3 members" : workers
       return [group, "simulated", "loss up to 20 %", extent, seed]
-    case .compareDetection:
-      let sizes = options.givenNodes == nil ? "up to \(nodes)" : nodes
-      return [sizes, "a model with rounds", interval, extent, seed]
     case .shard:
       var list = options.weights.prefix(5).map { "\($0)" }.joined(separator: ", ")
       if options.weights.count > 5 { list += ", …" }
@@ -91,8 +88,6 @@ extension Evaluation {
       let sides = sizes.map { "\($0)" }.joined(separator: "/")
       let dead = options.victims == 0 ? "" : ", victims killed as it begins: \(options.victims)"
       return "split \(sides) for \(options.length.text)\(dead)"
-    case .throughput:
-      return "\(options.rate) updates/s to \(options.keyCount) keys with values of \(size)"
     case .messages where options.comparesWithTCP:
       return "in place of broadcasts: one send after the other, beside a plain TCP socket"
     case .messages where options.overloadsCalls:

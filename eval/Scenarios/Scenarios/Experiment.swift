@@ -188,15 +188,17 @@ extension Experiment {
   func stopWrites() -> Double? {
     guard let workload = cluster.workload.take() else { return nil }
     let (count, seconds) = (workload.turnCount, cluster.now.duration(since: workload.begin).seconds)
-    if let shortfall = Throughput.shortfall(
-      max(1, runNumber),
-      count,
-      in: seconds,
-      of: workload.rate
-    ) {
+    if let shortfall = Self.shortfall(max(1, runNumber), count, in: seconds, of: workload.rate) {
       fail(shortfall)
     }
     return Double(count) / seconds
+  }
+
+  /// Returns a failure message if `count` updates in `seconds` are less than 90 % of `rate`.
+  static func shortfall(_ run: Int, _ count: Int, in seconds: Double, of rate: Int) -> String? {
+    let actual = Double(count) / seconds
+    guard actual < 0.9 * Double(rate) else { return nil }
+    return "run \(run): only \(actual.fixed(0)) updates/s, less than 90 % of \(rate)"
   }
 }
 
