@@ -30,7 +30,7 @@ outdates() {
   git restore . && git clean --quiet -df
 }
 
-simulations='seeds pinned engine mutations explore'
+simulations='seeds engine mutations explore'
 outdates docs/guides/locks.md 'test examples commands traits' "$simulations build slow shell"
 outdates CHANGELOG.md 'test debian' "$simulations compatibility"
 outdates Sources/GrapevineMain/main.c 'build test shell leaders debian' "$simulations"

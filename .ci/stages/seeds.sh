@@ -1,8 +1,23 @@
-# Catches simulations that break a promise, with seeds that never change, and a seed that gives
-# another run in another process: Dictionary and Set are seeded anew in each.
+# Catches simulations that break a promise, with seeds that never change; the return of a fault that
+# a seed in .ci/seeds once found; and a seed that gives another run in another process, where
+# Dictionary and Set have another order.
 #
-# Reads: library eval
+# Reads: library eval .ci/seeds
 source .ci/lib/eval.sh
+
+pinned_seeds_pass() {
+  local words scenario seed count=0
+  while read -ra words; do
+    [[ ${words[0]:-} != eval ]] || { scenario=("${words[@]:1}") && continue; }
+    for seed in "${words[@]}"; do
+      evaluated "${scenario[@]}" --seed "$seed" >"$results/seed" </dev/null ||
+        fail "$(<"$results/seed")"
+      count=$((count + 1))
+    done
+  done < <(sed 's/#.*//' .ci/seeds)
+  ((count > 0)) || fail ".ci/seeds is not understood"
+  echo "$count pinned seeds passed"
+}
 
 once build_release
 scenarios_repeat 1
@@ -20,11 +35,12 @@ same_twice compare losses --nodes 16 --runs 10
 same_twice survey --nodes 16 --runs 10
 evaluated survey --nodes 48 --runs 100
 same_twice survey --bad-days --nodes 16 --runs 30
-# Most of a node's neighbors were throttled or far, and a link between zones was broken.
-for seed in 20270766 20270117 20270354 94200419; do
-  evaluated survey --bad-days --nodes 64 --runs 1 --seed $seed
-done
 same_twice survey-services --runs 40
-for seed in 20270260 20270334; do evaluated survey-services --runs 1 --seed $seed; done
 same_twice zones --nodes 24
 evaluated shard
+
+evaluated simulate --seed 0 --seeds 56
+evaluated simulate-locks --runs 100
+evaluated simulate-locks --majority --runs 100
+evaluated simulate-messages --runs 50
+pinned_seeds_pass

@@ -19,7 +19,7 @@ jobs:
           - name: gate
             stages: lint build test packages vectors examples docs suites
           - name: simulations
-            stages: release seeds commands pinned
+            stages: release seeds commands
           - name: slow tests
             stages: slow hostile workers compatibility workflow records
           - name: optimized programs
