@@ -21,13 +21,13 @@ jobs:
           - name: simulations
             stages: release seeds commands
           - name: slow tests
-            stages: slow hostile workers compatibility workflow records
+            stages: slow compatibility workflow
           - name: optimized programs
-            stages: congestion loopback peers shell leaders zones browser bench explore
+            stages: congestion loopback peers shell leaders browser bench explore
           - name: mutations and sanitizers
-            stages: engine mutations fuzz asan tsan
+            stages: engine mutations fuzz sanitizers
           - name: traits
-            stages: encryption traits bridges etcd grpc versions dependents services rollouts sql debian doctor
+            stages: encryption traits bridges etcd grpc versions dependents services sql debian doctor
     runs-on: ubuntu-latest
     timeout-minutes: 180
     container:

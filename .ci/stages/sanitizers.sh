@@ -1,5 +1,5 @@
-# Catches invalid memory accesses and leaks, in the transport and under attack. The core and the
-# sharding have no unsafe expression, so the saved inputs of the fuzzers are enough for them.
+# Catches data races, invalid memory accesses and leaks, in nodes, in the transport and under attack.
+# The core and the sharding have no unsafe expression, so the fuzzers' saved inputs suffice for them.
 #
 # Reads: library integrations Tests/Fuzz Tests/GrapevineHashingTests/ Tests/GrapevineTestingTests/
 # Reads: Tests/GrapevineTransportTests/ Tests/GrapevineTests/ Tests/Support/
@@ -10,10 +10,14 @@ build_address() {
     'FuzzTests GrapevineHashingTests GrapevineTests GrapevineTestingTests GrapevineTransportTests' \
     --sanitize=address
 }
-tests=.build-address/debug/GrapevinePackageTests.xctest
+build_thread() { build_some_tests thread 'GrapevineTests GrapevineTransportTests' --sanitize=thread; }
 
+needs promtool prometheus
 once build_address
+once build_thread
 in_real_time
+
+tests=.build-address/debug/GrapevinePackageTests.xctest
 # The sanitizer can't see that a live object owns the table of its weak references. A leaked object
 # is still reported itself.
 echo leak:formWeakReference >"$results/suppressions"
@@ -25,3 +29,7 @@ in_memory+='|TypedMessage|UnwatchedKeys|View|Zone'
 tested_slowly "$tests" --no-parallel \
   --filter "^Grapevine(Transport|Testing)Tests\.|^GrapevineTests\.(Hostile|$in_memory)Tests" \
   --skip "$unsanitized|HostileTests/(Lies|KnownWeaknesses)"
+
+unset LSAN_OPTIONS
+tested_slowly .build-thread/debug/GrapevinePackageTests.xctest --no-parallel \
+  --skip "$unsanitized|HostileTests"
