@@ -47,9 +47,9 @@ jobs:
           init-shell: none
       - run: .ci/run ${{ matrix.stages }}
 
-  # kind needs the runner's Docker, so this job uses the runner's own Swift.
+  # kind needs the runner's Docker, so this job uses the runner's own Swift. Later runners have none.
   kubernetes:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 60
     env:
       stages: kubernetes
