@@ -51,20 +51,20 @@ build_programs() {
   done
 }
 
-# The program $1 of Tests/Consumer/Releases, on the library that `build_release` has optimized.
+# The program $1 of Tests/Consumer/Releases, optimized. It shares the library with `build_release`.
 build_optimized() {
   built -c release --package-path Tests/Consumer/Releases --product "$1" "${static[@]}" \
     "${another_package[@]}"
 }
 
-# Users' programs on today's library. They are copied, because older examples have the same names.
+# Users' programs on today's library. They are copied, because the baseline's have the same names.
 build_consumers() {
-  local programs=(Worker Members Messengers Correspondent Fenced Sharder)
-  TRACED=1 build_programs "$PWD" .build "${programs[@]}"
+  build_programs "$PWD" .build "${consumer_programs[@]}"
   built --package-path Tests/Consumer --scratch-path .build "${another_package[@]}" \
     --product ShardWorker
-  install -Dt "$consumers" "${programs[@]/#/.build/debug/}" .build/debug/ShardWorker
+  install -Dt "$consumers" "${consumer_programs[@]/#/.build/debug/}" .build/debug/ShardWorker
 }
+consumer_programs=(Worker Members Correspondent Fenced Sharder)
 consumers=$PWD/.build/ci/consumers
 
 # Makes a copy of this package in the folder $1, with the Swift $2 at the end of its manifest.

@@ -37,7 +37,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          # The stage `compatibility` builds earlier releases.
+          # The stages `compatibility`, `traits` and `versions` need earlier commits.
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       # Stages use it to install programs that Debian lacks.

@@ -1,11 +1,10 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// Programs for clusters of two releases. `.ci/run compatibility` builds them against this
-// repository, and against each earlier release, whose folder it names in GRAPEVINE.
+// Programs that the stages run as real processes. `.ci/run compatibility` also builds most of them
+// against the baseline, whose folder it names in GRAPEVINE.
 let programs = [
-  "Bystanders", "Correspondent", "Fenced", "Flooder", "Members", "Messengers", "Sharder", "Worker",
-  "Writers", "Zoned",
+  "Correspondent", "Fenced", "Flooder", "Members", "Sharder", "Worker", "Writers", "Zoned",
 ]
 let files = programs.map { $0.lowercased() + ".swift" }
 
@@ -15,15 +14,10 @@ let package = Package(
   targets: zip(programs, files).map { name, file in
     .executableTarget(
       name: name,
-      // The stage also compares the declarations of these modules.
-      dependencies: ["Grapevine", "GrapevineTesting"].map {
-        .product(name: $0, package: "Grapevine")
-      },
+      dependencies: [.product(name: "Grapevine", package: "Grapevine")],
       path: ".",
       exclude: files.filter { $0 != file },
-      sources: [file],
-      swiftSettings: (Context.environment["TRACED"] == nil ? [] : [.define("TRACED")])
-        + (Context.environment["GRAPEVINE"] == nil ? [.define("CURRENT")] : [])
+      sources: [file]
     )
   }
 )

@@ -2,40 +2,25 @@
 //
 //   OLD/Correspondent first | NEW/Correspondent second
 import Glibc
-
-#if TRACED
-  @testable import Grapevine
-  @testable import GrapevineCore
-
-  /// Adds a trace context to each call, which the older release must ignore.
-  struct FixedContext: CallTracer, CallSpan {
-    func startSpan(_: CallMessage.Kind, on _: String, to _: CallDestination) -> (
-      span: any CallSpan, context: [UInt8]
-    ) {
-      (self, Array("trace\07\0".utf8))
-    }
-    func trace(_: IncomingCall, _ handler: nonisolated(nonsending) () async -> CallResponse) async
-      -> CallResponse
-    {
-      await handler()
-    }
-    func end(failure: (any Error)?) {}
-  }
-#else
-  import Grapevine
-#endif
+import Grapevine
 
 let isFirst = CommandLine.arguments.last == "first"
 let (name, other) = isFirst ? ("first", "second") : ("second", "first")
-var configuration = Node.Configuration()
-configuration.name = name
-configuration.bind = "127.0.0.1:0"
-#if TRACED
-  configuration.callTracer = FixedContext()
-#endif
-let node = try Node(configuration)
-let (broadcasts, letters) = (try node.messages("from \(other)"), try node.messages("letter"))
-try node.answer("echo") { $0.payload }
+let node = try Node(.init(name: name, bind: "127.0.0.1:0"))
+let (news, letter) = (ClusterTopic<String>("news"), ClusterTopic<String>("letter"))
+let echo = ClusterQuestion<String, String>("echo")
+
+/// Returns the texts that the other node sends on `topic`.
+@MainActor func messages(on topic: ClusterTopic<String>) throws -> AsyncStream<String> {
+  let (stream, continuation) = AsyncStream<String>.makeStream()
+  try node.receive(topic) { [other] text, sender in
+    if sender.name == other { continuation.yield(text) }
+  }
+  return stream
+}
+
+let streams = [try messages(on: news), try messages(on: letter)]
+try node.answer(echo) { text, _ in text }
 if isFirst {
   print(node.address)
   fflush(nil)
@@ -45,25 +30,16 @@ if isFirst {
 try await node.waitForSize(2)
 
 let texts = (0..<100).map { "message \($0)" } + [String(repeating: "0123456789", count: 100_000)]
-
-func expectAll(in messages: Node.Messages) async {
-  var received: [String] = []
-  for await case .message(let message) in messages.prefix(texts.count) {
-    received.append(message.text)
-  }
+for text in texts {
+  try node.broadcast(news, text)
+  try await node.send(letter, text, to: other, timeout: .seconds(60))
+  let answer = try await node.ask(echo, text, to: other, timeout: .seconds(60))
+  precondition(answer == text, "the answer differs from the question")
+}
+for stream in streams {
+  let received: [String] = await stream.prefix(texts.count).reduce(into: []) { $0.append($1) }
   precondition(received == texts, "the node got other messages than were sent")
 }
-
-async let hasBroadcasts: Void = expectAll(in: broadcasts)
-async let hasLetters: Void = expectAll(in: letters)
-for text in texts {
-  try node.broadcast("from \(name)", text)
-  try await node.send("letter", text, to: other, timeout: .seconds(60))
-  let answers = try await node.ask("echo", text, to: .others, timeout: .seconds(60))
-  let echoes = await answers.reduce(into: []) { $0.append($1.text) }
-  precondition(echoes == [text], "\(answers.unanswered)")
-}
-_ = await (hasBroadcasts, hasLetters)
 
 // Neither node leaves while the other still needs it.
 let events = node.events()

@@ -1,5 +1,5 @@
 // A worker that writes twelve shards to a store which refuses lower epochs: a folder with a file
-// for each shard. It needs version 0.2.0. With OUTSIDER=1 it joins the cluster, but not the ring.
+// for each shard. With OUTSIDER=1 it joins the cluster, but not the ring.
 //
 //   Fenced FOLDER OWN-ADDRESS OTHER-ADDRESS
 import Dispatch

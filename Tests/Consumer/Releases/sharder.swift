@@ -2,7 +2,7 @@
 //
 //   OLD/Sharder first | NEW/Sharder second
 //
-// The second one fails its first load, and orders its keys. So it sends the newest parts of
+// The second one fails its first load, and orders its keys. So it sends the optional parts of
 // announcements and calls.
 import Glibc
 import Grapevine
@@ -28,11 +28,7 @@ if isFirst {
   try await node.join([readLine() ?? ""])
 }
 let serving = Task {
-  #if TRACED
-    try await node.serve(servers, handling: .init(ordersKeys: true), load: load, answer: answer)
-  #else
-    try await node.serve(servers, load: load, answer: answer)
-  #endif
+  try await node.serve(servers, handling: .init(ordersKeys: !isFirst), load: load, answer: answer)
 }
 
 var (routes, count): (Set<String>, Int) = ([], 0)

@@ -1,4 +1,4 @@
-// ShardWorker as it could be written for version 0.1.0.
+// A worker like the example ShardWorker, which takes each lock itself.
 // With LOCKS=FOLDER it uses a lock store of its own.
 import Dispatch
 import Glibc

@@ -1,6 +1,6 @@
 // Eight nodes of a busy cluster of sixteen, which two of these programs form.
 //
-//   Writers old|new FOLDER [seed|zones]
+//   Writers old|new FOLDER [zones]
 //
 // Each node writes a small value 20 times a second, and now and then one of 5 kB or 60 kB. The
 // program fails if a member is declared down, or if a node lacks a last value 5 s after the last
@@ -13,12 +13,10 @@ var configuration: Node.Configuration = Node.Configuration()
 configuration.loop = try Node.Loop()
 var nodes: [Node] = []
 for number in 0..<8 {
-  let isSeed = arguments.last == "seed" && number == 0
+  let isSeed = arguments[1] == "old" && number == 0
   configuration.name = "\(arguments[1])-\(number)"
   configuration.bind = "127.0.0.1:\(isSeed ? 7000 : 0)"
-  #if CURRENT
-    if arguments.last == "zones" { configuration.zone = "zone-\(number % 3)" }
-  #endif
+  if arguments.last == "zones" { configuration.zone = "zone-\(number % 3)" }
   nodes.append(try Node(configuration))
   if !isSeed { try await nodes[number].join(["127.0.0.1:7000"]) }
 }
