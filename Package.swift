@@ -167,7 +167,7 @@ let testSupport: [Target] = [
   ),
   .target(
     name: "FuzzTargets",
-    dependencies: ["GrapevineCore", "GrapevineHashing", "GrapevineSimulation"],
+    dependencies: ["GrapevineCore", "GrapevineHashing", "GrapevineTrials"],
     path: "Tests/Fuzz/Targets"
   ),
   .executableTarget(name: "fuzz", dependencies: ["FuzzTargets"], path: "Tests/Fuzz/Main"),

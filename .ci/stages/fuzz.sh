@@ -1,7 +1,7 @@
 # Catches bytes from the network that trap, hang or allocate too much. Each target runs for half a
 # minute, and starts from the inputs in Tests/Fuzz.
 #
-# Reads: library Tests/Fuzz/
+# Reads: library eval/Trials/ Tests/Fuzz/
 source .ci/lib/common.sh
 
 targets=(datagrams frames engine)

@@ -2,7 +2,7 @@
 # The core and the sharding have no unsafe expression, so the fuzzers' saved inputs suffice for them.
 #
 # Reads: library integrations Tests/Fuzz Tests/GrapevineHashingTests/ Tests/GrapevineTestingTests/
-# Reads: Tests/GrapevineTransportTests/ Tests/GrapevineTests/ Tests/Support/
+# Reads: eval/Trials/ Tests/GrapevineTransportTests/ Tests/GrapevineTests/ Tests/Support/
 source .ci/lib/builds.sh
 
 build_address() {

@@ -30,28 +30,28 @@ package struct ObservedEvent: Sendable, Hashable {
 }
 
 /// One node's current process and network state, reused across restarts.
-final class SimulatedNode {
-  @exclusivity(unchecked) var engine: Engine
-  @exclusivity(unchecked) var endpoint: Endpoint
-  @exclusivity(unchecked) var configuration: GossipConfiguration
+package final class SimulatedNode {
+  @exclusivity(unchecked) package internal(set) var engine: Engine
+  @exclusivity(unchecked) package internal(set) var endpoint: Endpoint
+  @exclusivity(unchecked) package internal(set) var configuration: GossipConfiguration
   @exclusivity(unchecked) var clock: NodeClock
-  @exclusivity(unchecked) var state = NodeState.running
-  @exclusivity(unchecked) var hasLeft = false
+  @exclusivity(unchecked) package internal(set) var state = NodeState.running
+  @exclusivity(unchecked) package internal(set) var hasLeft = false
   /// Whether incoming connections go through a proxy.
   @exclusivity(unchecked) var isProxied = false
   /// Whether the engine gave up its name to another process.
-  @exclusivity(unchecked) var isSuperseded = false
+  @exclusivity(unchecked) package internal(set) var isSuperseded = false
   /// The deadline that the engine reported after its last input.
-  @exclusivity(unchecked) var reportedDeadline = Instant.never
+  @exclusivity(unchecked) package internal(set) var reportedDeadline = Instant.never
   /// The time of the node's current wake-up; any other wake-ups in the heap are stale.
   @exclusivity(unchecked) var wakeTime = UInt64.max
   @exclusivity(unchecked) var streams: [StreamID: StreamHandle] = [:]
-  @exclusivity(unchecked) var traffic = Traffic()
+  @exclusivity(unchecked) package internal(set) var traffic = Traffic()
   @exclusivity(unchecked) var packetRate = PacketRate()
   /// The addresses that the node has sent packets to; nil unless they are being recorded.
   @exclusivity(unchecked) var destinations: Set<Endpoint>?
   /// The traffic counters at the time the current process started.
-  @exclusivity(unchecked) var trafficAtStart = Traffic()
+  @exclusivity(unchecked) package internal(set) var trafficAtStart = Traffic()
   /// The datagrams that arrived while the process was paused.
   @exclusivity(unchecked) var inbox: [Int] = []
   @exclusivity(unchecked) var inboxSize = 0
@@ -78,7 +78,9 @@ final class SimulatedNode {
 
   /// Calls `body` with the engine, without copying it.
   @inline(__always)
-  func read<Result>(_ body: (Engine) -> Result) -> Result { Self.withEngine(&engine, to: body) }
+  package func read<Result>(_ body: (Engine) -> Result) -> Result {
+    Self.withEngine(&engine, to: body)
+  }
 
   /// Passes the engine as `inout` to avoid a copy.
   private static func withEngine<Result>(

@@ -136,7 +136,7 @@ extension Simulation {
     let previous = nodes[node].read { $0.ownVersion }
     do throws(StateError) {
       let version = try nodes[node].engine.update(changes, now: reading)
-      if checking == .everything { ledger.recordUpdate(node, changes, reading: reading) }
+      recorder?.recordUpdate(node, changes, reading: reading)
       drive(node, after: .update)
       return version
     } catch {
@@ -149,7 +149,7 @@ extension Simulation {
   func verifyRejectedUpdate(_ node: Int, after previous: Version) {
     let version = nodes[node].read { $0.ownVersion }
     guard version != previous else { return }
-    fail(OwnerCheck.self, node, "refused changes, but went from version \(previous) to \(version)")
+    fail(RejectionCheck.self, node, "went from version \(previous) to \(version)")
   }
 
   @discardableResult

@@ -14,7 +14,7 @@ extension Simulation {
     time = dueTime
     stepCount += 1
     let node = dispatch(event)
-    if checking == .everything, time >= nextInspectionTime { inspectNextNode() }
+    if recorder != nil, time >= nextInspectionTime { inspectNextNode() }
     if let violation { throw violation }
     return node
   }
@@ -58,21 +58,6 @@ extension Simulation {
     return try run(deadline: deadline) { simulation, _ in
       !simulation.isConverged(among: group)
     }
-  }
-
-  /// Runs until the nodes in `group`, or all live nodes, have converged, then inspects them fully.
-  ///
-  /// - Throws: A ``Violation`` that describes the difference if they don't converge in time.
-  @discardableResult
-  package func requireConvergence(
-    within duration: Duration,
-    among group: [Int]? = nil
-  ) throws(Violation) -> Instant {
-    guard let time = try runUntilConverged(deadline: now + duration, among: group) else {
-      throw makeViolation(ConvergenceCheck.self, divergentPair.0, describeDivergence())
-    }
-    try verify(among: group)
-    return time
   }
 
   /// Returns whether the nodes in `group`, or all live nodes, have converged.

@@ -10,14 +10,12 @@ package import GrapevineCore
 /// fails, the violation is recorded, and the method that advances the clock throws it.
 package final class Simulation {
   package let seed: UInt64
-  /// Which checks are enabled.
-  package let checking: CheckLevel
   /// The trace that logs each event, or nil if tracing is off.
   package let trace: Trace?
   /// Whether the run fails if a live member is reported as down and no fault explains it.
   ///
   /// ``FalsePositiveCheck`` defines the limits. Runs that exceed them on purpose turn this off.
-  package var checksFalsePositives: Bool
+  package var checksFalsePositives: Bool = false
   /// The nodes that are in the fault-free phase.
   ///
   /// Between these nodes, earlier faults no longer excuse a false positive.
@@ -39,15 +37,15 @@ package final class Simulation {
   var previousMetrics: [GossipMetrics] = []
   /// The injected fault counts of processes that were replaced by a restart.
   var previousInjectedFaults: [InjectedFaults] = []
-  var faults = FaultLog()
+  package internal(set) var faults = FaultLog()
   var partitionCount = 0
   var linkQueues: [Link: LinkQueue] = [:]
   var scheduledActions: [((Simulation) -> Int?)?] = []
   var ephemeralPortCount: UInt16 = 0
   var addressCount: UInt32 = 0
   let checks = Checks()
-  /// The ground truth that checks compare engines against.
-  let ledger: Ledger
+  /// Records the ground truth; nil if no check needs it.
+  package let recorder: (any Recorder)?
   /// The first violation, which the next step throws.
   package var violation: Violation?
   /// The last two nodes found to differ, which the next convergence test compares first.
@@ -59,7 +57,7 @@ package final class Simulation {
   // These properties opt out of runtime exclusivity checks, which would take a third of the run
   // time.
 
-  @exclusivity(unchecked) var nodes: [SimulatedNode] = []
+  @exclusivity(unchecked) package internal(set) var nodes: [SimulatedNode] = []
   /// The current network conditions.
   @exclusivity(unchecked) package var conditions: NetworkConditions {
     didSet {
@@ -75,7 +73,7 @@ package final class Simulation {
   /// The number of scheduled events processed so far.
   @exclusivity(unchecked) package var stepCount = 0
   /// The simulation time in nanoseconds since the start of the run.
-  @exclusivity(unchecked) var time: UInt64 = 0
+  @exclusivity(unchecked) package internal(set) var time: UInt64 = 0
   /// The source of randomness for the network and for starting processes.
   @exclusivity(unchecked) var random: Xoshiro256
   @exclusivity(unchecked) var heap = EventHeap()
@@ -84,19 +82,9 @@ package final class Simulation {
   @exclusivity(unchecked) var partitions: [Partition] = []
   @exclusivity(unchecked) var rules: [Link: LinkRule] = [:]
   /// The node that most recently used each address.
-  @exclusivity(unchecked) var nodesByEndpoint: [Endpoint: Int] = [:]
+  @exclusivity(unchecked) package internal(set) var nodesByEndpoint: [Endpoint: Int] = [:]
   /// A reusable buffer for the datagram that an engine is sending.
   @exclusivity(unchecked) var datagram: [UInt8] = []
-
-  /// Which checks a run enables.
-  package enum CheckLevel: Sendable, Hashable {
-    /// Only the cheap checks, such as limits and deadlines, for measurement runs.
-    ///
-    /// False positives are checked only if you turn on `checksFalsePositives`.
-    case limits
-    /// Every check in ``allChecks``.
-    case everything
-  }
 
   /// One direction of the link between two nodes.
   struct Link: Hashable {
@@ -104,20 +92,20 @@ package final class Simulation {
     let target: Int
   }
 
+  /// Creates a simulation that runs `checks`, in that order.
   package init(
     seed: UInt64,
-    conditions: NetworkConditions = NetworkConditions(),
-    checking: CheckLevel = .everything,
+    conditions: NetworkConditions,
+    checks: [any Check.Type],
+    recorder: (any Recorder)? = nil,
     trace: Trace? = nil
   ) {
     self.seed = seed
-    self.checking = checking
+    self.recorder = recorder
     self.trace = trace
-    checksFalsePositives = checking == .everything
     self.conditions = conditions
     random = Xoshiro256(seed: seed)
-    ledger = Ledger(seed: seed)
-    checks.setUp(in: self)
+    self.checks.setUp(checks, in: self)
   }
 }
 

@@ -42,8 +42,10 @@ public final class VirtualCluster {
     self.seed = seed
     self.configuration = configuration
     self.network = network
-    simulation = Simulation(seed: seed, conditions: try network.conditions(), checking: .limits)
-    simulation.checksFalsePositives = false
+    let checks: [any Check.Type] = [
+      LimitCheck.self, DeadlineCheck.self, ExitCheck.self, LockCheck.self,
+    ]
+    simulation = Simulation(seed: seed, conditions: try network.conditions(), checks: checks)
     simulation.eventHandler = { [unowned self] observed in
       guard case .message(let event) = observed.event else { return }
       handlers[observed.node].handle(event, at: observed.node, in: simulation)

@@ -1,6 +1,7 @@
 import TestSupport
 import GrapevineCore
 import GrapevineSimulation
+import GrapevineTrials
 import Testing
 
 /// Restarts in which a new instance may have a lower generation than the previous one.

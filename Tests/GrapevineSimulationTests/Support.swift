@@ -1,5 +1,6 @@
 import GrapevineCore
 import GrapevineSimulation
+import GrapevineTrials
 
 /// An announcement with the majority flag, and without locks.
 let voterAnnouncement: [UInt8] = [5] + Array(repeating: 0, count: 10)

@@ -1,16 +1,15 @@
-import GrapevineCore
+package import GrapevineCore
 
 /// Checks that an engine's deadlines are neither missed nor so frequent that it spins.
 ///
 /// It trusts the due times of the engine's individual timers.
 package final class DeadlineCheck: Check {
-  package override class var name: String { "deadline" }
-  package override class var guarantee: String {
+  package static var name: String { "deadline" }
+  package static var guarantee: String {
     "after advance(to:) nothing is overdue, the next deadline is in the future, at most an "
       + "interval away and no later than anything is due, and no engine wakes up far more often "
       + "than it has work"
   }
-  package override class var isAlwaysEnabled: Bool { true }
 
   /// The maximum number of wake-ups per engine and second, regardless of load.
   package static let wakeLimit = 20_000
@@ -82,19 +81,23 @@ package final class DeadlineCheck: Check {
     }
   }
 
-  private var states = PerNode<State>()
+  private var states: [State] = []
+  package unowned(unsafe) let simulation: Simulation
 
-  override func didStart(_ node: Int) {
+  package init(_ simulation: Simulation) { self.simulation = simulation }
+
+  package func didStart(_ node: Int) {
     let interval = TimeAmount(simulation.nodes[node].configuration.interval)
-    states.reset(node, State(interval: interval))
+    let state = State(interval: interval)
+    if node == states.count { states.append(state) } else { states[node] = state }
   }
 
   /// Counts message packets as work, because each channel has its own polling timer.
-  override func didSend(_ packet: [UInt8], from node: Int, to target: Endpoint) {
+  package func didSend(_ packet: [UInt8], from node: Int, to target: Endpoint) {
     if packet.isChannelPacket { states[node].workCount += 1 }
   }
 
-  override func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
+  package func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
     let reading = simulation.clockReading(of: node)
     let detail = states[node]
       .recordCall(input, engine.memberCount, at: simulation.time, reading: reading)

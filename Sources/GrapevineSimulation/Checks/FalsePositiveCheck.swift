@@ -1,4 +1,4 @@
-import GrapevineCore
+package import GrapevineCore
 
 /// Checks that no live member is reported as down unless a recent fault explains it.
 ///
@@ -20,11 +20,10 @@ import GrapevineCore
 /// In the fault-free phase, past faults don't count. Only a current name conflict or a latency
 /// above the limit explains a report.
 package final class FalsePositiveCheck: Check {
-  package override class var name: String { "verdicts" }
-  package override class var guarantee: String {
+  package static var name: String { "verdicts" }
+  package static var guarantee: String {
     "no live member is reported as down unless recent faults explain it"
   }
-  package override class var isAlwaysEnabled: Bool { true }
 
   /// How long a past fault can still explain a report that a member is down.
   ///
@@ -59,7 +58,11 @@ package final class FalsePositiveCheck: Check {
   /// If it is cut off from fewer, indirect probes must keep it alive.
   static let cutOffDivisor = 4
 
-  override func didEmit(_ event: EngineEvent, by observer: Int) {
+  package unowned(unsafe) let simulation: Simulation
+
+  package init(_ simulation: Simulation) { self.simulation = simulation }
+
+  package func didEmit(_ event: EngineEvent, by observer: Int) {
     guard case .member(.down(let id)) = event, simulation.checksFalsePositives,
       let instance = simulation.faults.instance(of: id), instance.endedAt == nil,
       simulation.nodes[instance.node].state == .running

@@ -1,20 +1,20 @@
-import GrapevineCore
+package import GrapevineCore
 
 /// Records process lifetimes and faults, which checks use to evaluate reports that a member is
 /// down.
 ///
 /// All times are simulation time.
-struct FaultLog {
+package struct FaultLog {
   /// The process that uses, or last used, an identity.
-  struct Instance {
+  package struct Instance {
     let node: Int
     let startedAt: UInt64
     /// When the process died, left or changed its identity, or nil if it is still a member.
-    var endedAt: UInt64?
+    package var endedAt: UInt64?
     /// Whether an earlier process used the same identity.
     ///
     /// If so, the member status of the earlier process also applies to this process.
-    let isReused: Bool
+    package let isReused: Bool
   }
 
   private struct NodeFaults {
@@ -35,10 +35,10 @@ struct FaultLog {
   /// For each name, the last time that two processes used it simultaneously.
   private var nameConflicts: [NameKey: UInt64] = [:]
 
-  func instance(of id: MemberID) -> Instance? { instances[id] }
+  package func instance(of id: MemberID) -> Instance? { instances[id] }
 
   /// Returns whether a process with this identity has ended, even if another now uses it.
-  func hasEnded(_ id: MemberID) -> Bool {
+  package func hasEnded(_ id: MemberID) -> Bool {
     instances[id].map { $0.endedAt != nil || $0.isReused } ?? true
   }
 
@@ -112,12 +112,12 @@ extension FaultLog {
   }
 
   /// Returns when the node was last cut off: `time` if it still is, or nil if it never was.
-  func lastCutOff(_ node: Int, at time: UInt64) -> UInt64? {
+  package func lastCutOff(_ node: Int, at time: UInt64) -> UInt64? {
     nodeFaults[node].isCutOff ? time : nodeFaults[node].cutOffEnd
   }
 
   /// When the node's last long pause ended; nil if it had none.
-  func lastPause(_ node: Int) -> UInt64? { nodeFaults[node].pauseEnd }
+  package func lastPause(_ node: Int) -> UInt64? { nodeFaults[node].pauseEnd }
 
   /// Returns the length of the node's last long pause if it ended at or after `moment`, else zero.
   func lengthOfPause(_ node: Int, endedSince moment: UInt64) -> UInt64 {
@@ -126,5 +126,5 @@ extension FaultLog {
   }
 
   /// Returns when the network-wide conditions were last worse than members must tolerate.
-  func lastDegraded(at time: UInt64) -> UInt64? { isDegraded ? time : degradationEnd }
+  package func lastDegraded(at time: UInt64) -> UInt64? { isDegraded ? time : degradationEnd }
 }

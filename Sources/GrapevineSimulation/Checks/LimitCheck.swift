@@ -1,13 +1,12 @@
-import GrapevineCore
+package import GrapevineCore
 
 /// Checks that packet sizes, packet counts and stream queues stay within their limits.
 package final class LimitCheck: Check {
-  package override class var name: String { "limits" }
-  package override class var guarantee: String {
+  package static var name: String { "limits" }
+  package static var guarantee: String {
     "datagrams, stream queues and the number of packets after an input stay within their "
       + "configured limits, and heartbeats within 32 bytes"
   }
-  package override class var isAlwaysEnabled: Bool { true }
 
   package static let heartbeatSizeLimit = 32
 
@@ -16,7 +15,11 @@ package final class LimitCheck: Check {
   /// All nodes share this count, because the simulation drains one node's outputs at a time.
   private var packetCount = 0
 
-  override func didSend(_ packet: [UInt8], from node: Int, to target: Endpoint) {
+  package unowned(unsafe) let simulation: Simulation
+
+  package init(_ simulation: Simulation) { self.simulation = simulation }
+
+  package func didSend(_ packet: [UInt8], from node: Int, to target: Endpoint) {
     packetCount += 1
     let limit = simulation.nodes[node].configuration.maximumPacketSize
     if packet.count > limit {
@@ -27,7 +30,7 @@ package final class LimitCheck: Check {
     }
   }
 
-  override func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
+  package func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
     defer { packetCount = 0 }
     let limit = simulation.nodes[node].configuration.packetQueueLimit
     if packetCount > limit {
@@ -35,7 +38,7 @@ package final class LimitCheck: Check {
     }
   }
 
-  override func didQueue(_ size: Int, by node: Int) {
+  package func didQueue(_ size: Int, by node: Int) {
     let limit = simulation.nodes[node].configuration.streamQueueLimit
     if size > limit { fail(node, "queued \(size) bytes on a stream: \(limit) are allowed") }
   }
@@ -43,10 +46,10 @@ package final class LimitCheck: Check {
 
 extension [UInt8] {
   /// The kind in the packet's header, or nil if the header is truncated or the kind is unknown.
-  var kind: PacketKind? { count >= PacketHeader.size ? PacketKind(rawValue: self[3]) : nil }
+  package var kind: PacketKind? { count >= PacketHeader.size ? PacketKind(rawValue: self[3]) : nil }
 
   /// Whether the packet belongs to a message channel.
-  var isChannelPacket: Bool {
+  package var isChannelPacket: Bool {
     let start = PacketHeader.size + PushHeader.size
     return kind == .push && count > start
       && ChannelSection.isPresent(span, WireReader(start..<count))

@@ -6,16 +6,19 @@ package import GrapevineCore
 /// a grant is counted but doesn't fail the run. The check trusts an engine to report whether it
 /// still holds a lock.
 package final class LockCheck: Check {
-  package override class var name: String { "locks" }
-  package override class var guarantee: String {
+  package static var name: String { "locks" }
+  package static var guarantee: String {
     "no two running nodes ever hold the same lock, and each grant has a higher epoch"
   }
-  package override class var isAlwaysEnabled: Bool { true }
 
   /// For each lock, the highest epoch granted so far.
   private var epochs: [LockID: LockEpoch] = [:]
 
-  override func didEmit(_ event: EngineEvent, by node: Int) {
+  package unowned(unsafe) let simulation: Simulation
+
+  package init(_ simulation: Simulation) { self.simulation = simulation }
+
+  package func didEmit(_ event: EngineEvent, by node: Int) {
     guard case .lockGranted(let id, let epoch) = event else { return }
     let otherHolders = simulation.holders(of: id).filter { $0 != node }
     if !otherHolders.isEmpty { simulation.sharedGrantCount += 1 }

@@ -1,5 +1,5 @@
 import GrapevineCore
-import GrapevineSimulation
+import GrapevineTrials
 
 /// Checks that whatever the parsers accept is encoded back to the same bytes.
 enum RoundTrip {

@@ -1,6 +1,7 @@
 import TestSupport
 import GrapevineCore
 import GrapevineSimulation
+import GrapevineTrials
 import Testing
 
 /// Tests that the simulator's checks detect violations and raise no false alarms.
@@ -12,10 +13,12 @@ import Testing
   }
 
   @Test func `every check has a faked misbehavior, a unique name and a unique guarantee`() {
-    let names = allChecks.map { $0.name }
+    let guarantees: [any Guarantee.Type] =
+      allChecks + [RejectionCheck.self, StaleMemberCheck.self, MembershipCheck.self]
+    let names = guarantees.map { $0.name }
     #expect(Set(names) == Set(Lie.all.map(\.check)))
     #expect(Set(names).count == names.count)
-    #expect(Set(allChecks.map { $0.guarantee }).count == names.count)
+    #expect(Set(guarantees.map { $0.guarantee }).count == names.count)
   }
 
   @Test func `a settled, healthy cluster passes all checks`() throws {
@@ -96,11 +99,10 @@ import Testing
   }
 
   @Test func `measuring runs enable only the expected subset of checks`() throws {
-    let measuring = allChecks.filter { $0.isAlwaysEnabled }.map { $0.name }
-    let expected: [Check.Type] = [
+    let measuring = Simulation.CheckLevel.limits.checks.map { $0.name }
+    let expected: [any Check.Type] = [
       LimitCheck.self, DeadlineCheck.self, FalsePositiveCheck.self, ExitCheck.self,
-      ConvergenceCheck.self,
-      StaleMemberCheck.self, MembershipCheck.self, LockCheck.self,
+      ConvergenceCheck.self, LockCheck.self,
     ]
     #expect(measuring == expected.map { $0.name })
   }

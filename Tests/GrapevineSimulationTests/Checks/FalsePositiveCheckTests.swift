@@ -1,6 +1,7 @@
 import TestSupport
 import GrapevineCore
 import GrapevineSimulation
+import GrapevineTrials
 import Testing
 
 /// Tests `FalsePositiveCheck` with faked down events, which only a sufficient fault may excuse.

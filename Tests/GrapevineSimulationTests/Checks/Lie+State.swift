@@ -1,5 +1,6 @@
 import GrapevineCore
 import GrapevineSimulation
+import GrapevineTrials
 import Testing
 
 extension Lie {
@@ -42,7 +43,7 @@ extension Lie {
         }
       }
     },
-    Lie(OwnerCheck.self, "a node does what it has refused") { simulation in
+    Lie(RejectionCheck.self, "a node does what it has refused") { simulation in
       try simulation.pretend(refusing: [.set("key", to: "refused")], at: 1)
     },
     Lie(VersionCheck.self, "a replica falls back") { simulation in

@@ -1,5 +1,6 @@
 import GrapevineCore
 import GrapevineSimulation
+import GrapevineTrials
 
 /// A faked misbehavior that is injected into a settled cluster, where its check must detect it.
 struct Lie: Sendable, CustomStringConvertible {
@@ -8,7 +9,7 @@ struct Lie: Sendable, CustomStringConvertible {
   let plant: @Sendable (Simulation) throws -> Void
 
   init(
-    _ check: Check.Type,
+    _ check: any Guarantee.Type,
     _ description: String,
     _ plant: @escaping @Sendable (Simulation) throws -> Void
   ) {

@@ -1,6 +1,7 @@
 import TestSupport
 import GrapevineCore
 import GrapevineSimulation
+import GrapevineTrials
 import Testing
 
 /// Tests `StaleMemberCheck`, mostly with shortened time limits.

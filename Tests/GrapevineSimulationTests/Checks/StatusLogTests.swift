@@ -1,7 +1,7 @@
 import GrapevineCore
 import Testing
 
-@testable import GrapevineSimulation
+@testable import GrapevineTrials
 
 /// Tests which gossiped suspicions `StatusLog` accepts as genuine.
 struct StatusLogTests {

@@ -1,5 +1,6 @@
 import GrapevineCore
 import GrapevineSimulation
+import GrapevineTrials
 
 /// Random members broadcast small messages at a steady rate.
 struct BroadcastWorkload {

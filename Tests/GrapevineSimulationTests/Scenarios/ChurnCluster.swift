@@ -1,5 +1,6 @@
 import GrapevineCore
 import GrapevineSimulation
+import GrapevineTrials
 
 /// A cluster of long-lived nodes whose seed has left, and which short-lived workers join.
 final class ChurnCluster {

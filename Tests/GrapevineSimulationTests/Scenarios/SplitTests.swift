@@ -1,6 +1,7 @@
 import TestSupport
 import GrapevineCore
 import GrapevineSimulation
+import GrapevineTrials
 import Testing
 
 /// Clusters that are partitioned and then merge again.

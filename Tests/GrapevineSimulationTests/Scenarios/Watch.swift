@@ -1,6 +1,7 @@
 import Glibc
 import GrapevineCore
 import GrapevineSimulation
+import GrapevineTrials
 
 /// Scenario sizes: small by default, and as in the specification with `FULL=1`.
 ///

@@ -1,6 +1,7 @@
 import TestSupport
 import GrapevineCore
 import GrapevineSimulation
+import GrapevineTrials
 import Testing
 
 /// Batches of nodes that join and then leave together.

@@ -2,6 +2,7 @@ internal import EvalScenarios
 internal import GrapevineCommandLine
 internal import GrapevineCore
 internal import GrapevineSimulation
+internal import GrapevineTrials
 
 /// A cluster of production engines that runs in the simulator, on a virtual clock.
 ///

@@ -1,11 +1,12 @@
-import GrapevineCore
+package import GrapevineCore
+package import GrapevineSimulation
 
 /// Checks that an engine's tables and queues stay within their configured limits.
 ///
 /// It trusts the engine to report whether an indirect probe for another node has timed out.
-package final class MemoryCheck: Check {
-  package override class var name: String { "memory" }
-  package override class var guarantee: String {
+package final class MemoryCheck: FullCheck, Check {
+  package static var name: String { "memory" }
+  package static var guarantee: String {
     "after each input members, tombstones, probes, updates, others' state, streams and queues are "
       + "within their limits, and indirect probes for others are dropped in time"
   }
@@ -13,11 +14,11 @@ package final class MemoryCheck: Check {
   /// For each node, how many relay requests it has accepted.
   private var relayCounts = PerNode<Int>()
 
-  override func didStart(_ node: Int) {
+  package func didStart(_ node: Int) {
     relayCounts.reset(node, 0)
   }
 
-  override func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
+  package func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
     let configuration = simulation.nodes[node].configuration
     do throws(BrokenInvariant) {
       try engine.verifyLimits(of: configuration)

@@ -1,4 +1,5 @@
 import GrapevineCore
+import GrapevineSimulation
 
 /// A use of a packet that has limits of its own, as the packet's bytes show it.
 enum PacketRole: Int, CaseIterable {

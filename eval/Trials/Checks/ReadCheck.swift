@@ -1,19 +1,20 @@
-import GrapevineCore
+package import GrapevineCore
+package import GrapevineSimulation
 
 /// Checks that reads agree with events, and that a key stays readable until its owner deletes it.
-package final class ReadCheck: Check {
-  package override class var name: String { "reads" }
-  package override class var guarantee: String {
+package final class ReadCheck: FullCheck, Check {
+  package static var name: String { "reads" }
+  package static var guarantee: String {
     "a key that a node has read stays readable until its owner deletes it, and events report every "
       + "change"
   }
 
-  override func didEmit(_ event: EngineEvent, by node: Int) {
+  package func didEmit(_ event: EngineEvent, by node: Int) {
     guard case .member(.keyDeleted(let id, let name, _)) = event,
-      let identity = simulation.ledger.history.unambiguousIndex(id)
+      let identity = ledger.history.unambiguousIndex(id)
     else { return }
-    let instance = simulation.ledger.history.instance(of: identity)
-    let view = simulation.ledger.view(identity, at: node)
+    let instance = ledger.history.instance(of: identity)
+    let view = ledger.view(identity, at: node)
     guard let key = instance.keyIndex(of: name), view.isLive(key) else {
       fail(node, "reported that \(id) deleted “\(name)”, but never that it was set")
       return
@@ -24,18 +25,18 @@ package final class ReadCheck: Check {
     }
   }
 
-  override func didSample(_ sample: MemberSample, at node: Int) {
+  package func didSample(_ sample: MemberSample, at node: Int) {
     guard let key = sample.key, key.entry?.version != key.reportedVersion else { return }
     let identity = sample.identity
     if let entry = key.entry,
-      simulation.ledger.history.instance(of: identity)
+      ledger.history.instance(of: identity)
         .isRewrite(entry.version, of: key.reportedVersion, key.index)
     {
-      simulation.ledger.views[node][identity]
+      ledger.views[node][identity]
         .record(key.index, version: entry.version, isLive: true)
       return
     }
-    let id = simulation.ledger.history.identities[identity].id
+    let id = ledger.history.identities[identity].id
     fail(
       node,
       "reads \(key.entry?.description ?? "nothing") for “\(key.name)” of \(id), but its events "
@@ -43,25 +44,25 @@ package final class ReadCheck: Check {
     )
   }
 
-  override func inspect(_ members: [Member], _ engine: Engine, of node: Int) {
+  package func inspect(_ members: [Member], _ engine: Engine, of node: Int) {
     var listedCount = 0
     for member in members {
       if member.isSelf {
-        let instance = simulation.ledger.instance(at: node)
+        let instance = ledger.instance(at: node)
         compare(member, instance, count: instance.liveCount, at: node) {
           instance.keyRecords[$0].version
         }
         continue
       }
       listedCount += 1
-      guard let identity = simulation.ledger.history.unambiguousIndex(member.id) else { continue }
-      let view = simulation.ledger.view(identity, at: node)
-      let instance = simulation.ledger.history.instance(of: identity)
+      guard let identity = ledger.history.unambiguousIndex(member.id) else { continue }
+      let view = ledger.view(identity, at: node)
+      let instance = ledger.history.instance(of: identity)
       compare(member, instance, count: view.liveCount, at: node) {
         view.version(of: $0)
       }
     }
-    let view = simulation.ledger.views[node]
+    let view = ledger.views[node]
     let reportedCount = view.known.count { view[$0].phase.isListed }
     if listedCount != reportedCount {
       fail(node, "lists \(listedCount) other members, but its events reported \(reportedCount)")

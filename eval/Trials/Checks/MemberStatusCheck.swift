@@ -1,9 +1,10 @@
 package import GrapevineCore
+package import GrapevineSimulation
 
 /// Checks that member statuses reflect only real events, and that they merge in any order.
-package final class MemberStatusCheck: Check {
-  package override class var name: String { "standings" }
-  package override class var guarantee: String {
+package final class MemberStatusCheck: FullCheck, Check {
+  package static var name: String { "standings" }
+  package static var guarantee: String {
     "a member status contains only what happened (the member raised the incarnation or left, a "
       + "node declared it down, the observers suspected it), and the order of merging does not "
       + "matter"
@@ -12,16 +13,16 @@ package final class MemberStatusCheck: Check {
   /// A round-robin counter that selects the member and the nodes for the next merge test.
   private var rotation = 0
 
-  override func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
-    for id in simulation.ledger.downMembers(at: node) {
+  package func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
+    for id in ledger.downMembers(at: node) {
       let key = MemberKey(id)
       guard let status = engine.status(of: key) else { continue }
       verify(status, of: key, at: node)
     }
-    simulation.ledger.clearDownMembers(at: node)
+    ledger.clearDownMembers(at: node)
   }
 
-  override func inspect(_ members: [Member], _ engine: Engine, of node: Int) {
+  package func inspect(_ members: [Member], _ engine: Engine, of node: Int) {
     engine.forEachStatus { key, status in
       verify(status, of: key, at: node)
     }
@@ -67,7 +68,7 @@ package final class MemberStatusCheck: Check {
   }
 
   private func verify(_ status: MemberStatus, of key: MemberKey, at node: Int) {
-    let statusLog = simulation.ledger.statusLog
+    let statusLog = ledger.statusLog
     let highest = statusLog.incarnation(of: key)
     if status.incarnation > highest {
       let detail = "incarnation \(status.incarnation), but the member only reached \(highest)"
@@ -78,7 +79,7 @@ package final class MemberStatusCheck: Check {
     case .down:
       // A later instance with the same name also justifies a down status.
       if !statusLog.wasDeclaredDown(key, status.incarnation),
-        !simulation.ledger.history.hasNewerGeneration(key)
+        !ledger.history.hasNewerGeneration(key)
       {
         fail("a down status that no node declared", key, node)
       }
@@ -86,13 +87,13 @@ package final class MemberStatusCheck: Check {
       if !statusLog.hasLeft(key) { fail("a leave that never happened", key, node) }
     }
     for observer in status.suspectedBy
-    where !simulation.ledger.statusLog.matchSuspicion(observer, key, status.incarnation) {
+    where !ledger.statusLog.matchSuspicion(observer, key, status.incarnation) {
       fail("an observer, \(observer.rawValue), that never suspected it", key, node)
     }
   }
 
   private func fail(_ detail: String, _ key: MemberKey, _ node: Int) {
-    let id = simulation.ledger.history.id(of: key).map { "\($0)" } ?? "\(key.rawValue)"
+    let id = ledger.history.id(of: key).map { "\($0)" } ?? "\(key.rawValue)"
     fail(node, "has a status of \(id) with \(detail)")
   }
 }

@@ -1,11 +1,12 @@
-import GrapevineCore
+package import GrapevineCore
+package import GrapevineSimulation
 
 /// Checks that a replica has the keys that its owner had at the replica's version.
 ///
 /// It trusts the engine to report whether a replica is complete.
-package final class OverwriteCheck: Check {
-  package override class var name: String { "overwrites" }
-  package override class var guarantee: String {
+package final class OverwriteCheck: FullCheck, Check {
+  package static var name: String { "overwrites" }
+  package static var guarantee: String {
     "a replica at some version holds every key that its owner has not changed since, and a "
       + "complete replica holds exactly what its owner held at that version"
   }
@@ -15,22 +16,22 @@ package final class OverwriteCheck: Check {
   /// For each node, how many snapshots it has applied.
   private var snapshotCounts = PerNode<Int>()
 
-  override func didStart(_ node: Int) {
+  package func didStart(_ node: Int) {
     snapshotCounts.reset(node, 0)
   }
 
   /// Inspects a node right after it applies a snapshot, before a later update can hide an error.
-  override func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
+  package func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
     guard engine.node.outbox.metrics.snapshotsIn != snapshotCounts[node] else { return }
     snapshotCounts[node] = engine.node.outbox.metrics.snapshotsIn
     let members = engine.members(now: simulation.clockReading(of: node))
     inspect(members, engine, of: node)
   }
 
-  override func inspect(_ members: [Member], _ engine: Engine, of node: Int) {
+  package func inspect(_ members: [Member], _ engine: Engine, of node: Int) {
     for member in members where !member.isSelf {
-      guard let identity = simulation.ledger.history.unambiguousIndex(member.id) else { continue }
-      let instance = simulation.ledger.history.instance(of: identity)
+      guard let identity = ledger.history.unambiguousIndex(member.id) else { continue }
+      let instance = ledger.history.instance(of: identity)
       replicaVersions.removeAll(keepingCapacity: true)
       replicaVersions.append(contentsOf: repeatElement(0, count: instance.keyRecords.count))
       for entry in member.allEntries where !entry.isDeleted {

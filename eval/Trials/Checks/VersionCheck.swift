@@ -1,9 +1,10 @@
-import GrapevineCore
+package import GrapevineCore
+package import GrapevineSimulation
 
 /// Checks that a replica's version and compacted version never decrease.
-package final class VersionCheck: Check {
-  package override class var name: String { "versions" }
-  package override class var guarantee: String {
+package final class VersionCheck: FullCheck, Check {
+  package static var name: String { "versions" }
+  package static var guarantee: String {
     "neither the version that a node holds of a member ever goes back, nor the version up to which "
       + "the member's state is compacted"
   }
@@ -11,14 +12,14 @@ package final class VersionCheck: Check {
   /// For each node and identity, the highest progress seen so far.
   private var highestProgress = PerNode<[Progress]>()
 
-  override func didStart(_ node: Int) {
+  package func didStart(_ node: Int) {
     highestProgress.reset(node, [])
   }
 
-  override func didEmit(_ event: EngineEvent, by node: Int) {
+  package func didEmit(_ event: EngineEvent, by node: Int) {
     // A member that is forgotten and then rejoins is learned from scratch.
     guard let id = Self.removedMember(event),
-      let identity = simulation.ledger.history.identityIndex(of: id),
+      let identity = ledger.history.identityIndex(of: id),
       identity < highestProgress[node].count
     else { return }
     highestProgress[node][identity] = .none
@@ -31,13 +32,13 @@ package final class VersionCheck: Check {
     }
   }
 
-  override func didSample(_ sample: MemberSample, at node: Int) {
+  package func didSample(_ sample: MemberSample, at node: Int) {
     verify(sample.progress, of: sample.identity, at: node)
   }
 
-  override func inspect(_ members: [Member], _ engine: Engine, of node: Int) {
+  package func inspect(_ members: [Member], _ engine: Engine, of node: Int) {
     for member in members where !member.isSelf {
-      guard let identity = simulation.ledger.history.identityIndex(of: member.id) else { continue }
+      guard let identity = ledger.history.identityIndex(of: member.id) else { continue }
       verify(engine.progress(of: MemberKey(member.id)), of: identity, at: node)
     }
   }
@@ -49,7 +50,7 @@ package final class VersionCheck: Check {
       progress.compacted >= previous.compacted
     else {
       let current = progress.map(describe) ?? "nothing"
-      let id = simulation.ledger.history.identities[identity].id
+      let id = ledger.history.identities[identity].id
       fail(node, "holds \(current) of \(id), but held \(describe(previous)) before")
       return
     }

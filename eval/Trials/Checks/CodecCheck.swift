@@ -1,11 +1,12 @@
 package import GrapevineCore
+import GrapevineSimulation
 
 /// Checks that sampled packets survive a codec round trip, and that corrupted ones are rejected.
 ///
 /// It trusts the engines' drop counters, and compares their packet counters with the network's.
-package final class CodecCheck: Check {
-  package override class var name: String { "codec" }
-  package override class var guarantee: String {
+package final class CodecCheck: FullCheck, Check {
+  package static var name: String { "codec" }
+  package static var guarantee: String {
     "no engine sends a packet that another finds malformed or that encodes to other bytes once "
       + "decoded, a malformed packet changes nothing but a counter, and engines count their "
       + "packets correctly"
@@ -22,7 +23,7 @@ package final class CodecCheck: Check {
 
   private var packetCount: UInt64 = 0
 
-  override func didSend(_ packet: [UInt8], from node: Int, to target: Endpoint) {
+  package func didSend(_ packet: [UInt8], from node: Int, to target: Endpoint) {
     packetCount += 1
     if packetCount % UInt64(Self.roundTripPeriod) == 0 { verifyRoundTrip(packet, from: node) }
     if packetCount % UInt64(Self.corruptionPeriod) == 0 {
@@ -30,7 +31,7 @@ package final class CodecCheck: Check {
     }
   }
 
-  override func inspect(_ members: [Member], _ engine: Engine, of node: Int) {
+  package func inspect(_ members: [Member], _ engine: Engine, of node: Int) {
     for reason in Self.decodingErrors where engine.node.outbox.metrics.drops[reason] > 0 {
       let count = engine.node.outbox.metrics.drops[reason]
       fail(node, "dropped \(count) messages as \(reason)")

@@ -1,9 +1,10 @@
-import GrapevineCore
+package import GrapevineCore
+package import GrapevineSimulation
 
 /// Checks that an engine's internal state is self-consistent, without consulting the ledger.
-package final class InvariantCheck: Check {
-  package override class var name: String { "invariants" }
-  package override class var guarantee: String {
+package final class InvariantCheck: FullCheck, Check {
+  package static var name: String { "invariants" }
+  package static var guarantee: String {
     "the state that an engine stores is consistent: sums, orders, counts, windows and indexes"
   }
 
@@ -12,12 +13,12 @@ package final class InvariantCheck: Check {
 
   private var inputCount = 0
 
-  override func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
+  package func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
     inputCount += 1
     if inputCount % Self.samplePeriod == 0 { verify(engine, at: node) }
   }
 
-  override func inspect(_ members: [Member], _ engine: Engine, of node: Int) {
+  package func inspect(_ members: [Member], _ engine: Engine, of node: Int) {
     verify(engine, at: node)
   }
 

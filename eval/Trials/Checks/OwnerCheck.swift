@@ -1,9 +1,10 @@
-import GrapevineCore
+package import GrapevineCore
+package import GrapevineSimulation
 
 /// Checks that a node's own keys change only on request or on expiry, one version per change.
-package final class OwnerCheck: Check {
-  package override class var name: String { "owner" }
-  package override class var guarantee: String {
+package final class OwnerCheck: FullCheck, Check {
+  package static var name: String { "owner" }
+  package static var guarantee: String {
     "each change of a node's own keys takes the next version, unless it changes nothing or is "
       + "refused; without being asked, a node deletes expired keys, at once, stops listing each "
       + "lost lock once, and changes nothing else"
@@ -15,15 +16,15 @@ package final class OwnerCheck: Check {
   /// A correction replaces an announcement, and deletes the changes since the last one.
   private static let entriesPerCorrection: Version = 2
 
-  override func didStart(_ node: Int) { corrections.reset(node, 0) }
+  package func didStart(_ node: Int) { corrections.reset(node, 0) }
 
-  override func didEmit(_ event: EngineEvent, by node: Int) {
+  package func didEmit(_ event: EngineEvent, by node: Int) {
     if case .lockLost = event { corrections[node] += 1 }
   }
 
-  override func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
+  package func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
     let version = engine.ownVersion
-    let expected = simulation.ledger.version(at: node)
+    let expected = ledger.version(at: node)
     if version < expected {
       fail(node, "its own state went from version \(expected) back to \(version)")
     } else if version > expected {
@@ -35,7 +36,7 @@ package final class OwnerCheck: Check {
   /// Imports the writes that the node made without being asked, and fails if any is unexpected.
   private func verifyAutomaticWrites(after input: Input, _ engine: Engine, at node: Int) {
     let (unexpected, internalCount) =
-      simulation.ledger.synchronize(node, engine, reading: simulation.clockReading(of: node))
+      ledger.synchronize(node, engine, reading: simulation.clockReading(of: node))
     if let unexpected { return fail(node, "\(unexpected) without being asked, after \(input)") }
     let needed = (internalCount + Self.entriesPerCorrection - 1) / Self.entriesPerCorrection
     switch input {
@@ -53,7 +54,7 @@ package final class OwnerCheck: Check {
     // A node that has left or given up its name no longer changes its state.
     guard !simulation.nodes[node].hasLeft, !simulation.nodes[node].isSuperseded else { return }
     let deadline = simulation.nodes[node].reportedDeadline
-    guard let key = simulation.ledger.firstKey(of: node, dueBefore: deadline) else { return }
+    guard let key = ledger.firstKey(of: node, dueBefore: deadline) else { return }
     fail(
       node,
       "next wakes up at \(deadline.nanoseconds), but “\(key.name)” expires at "

@@ -1,13 +1,14 @@
-import GrapevineCore
+package import GrapevineCore
+import GrapevineSimulation
 
 /// Checks that each member's lifecycle events arrive in a valid order.
 ///
 /// The engine reports the incarnations at which a member goes down and comes back. The check trusts
 /// the incarnation at which the member went down. When the member comes back, the check verifies
 /// that the member really reached a higher incarnation.
-package final class EventOrderCheck: Check {
-  package override class var name: String { "event order" }
-  package override class var guarantee: String {
+package final class EventOrderCheck: FullCheck, Check {
+  package static var name: String { "event order" }
+  package static var guarantee: String {
     "a member joins, goes down and up in turn, leaves or stays down, and then expires or is "
       + "replaced by a later instance; while its tombstone is kept, one that was down returns only "
       + "with a higher incarnation, and one that left or was replaced never returns"
@@ -15,11 +16,11 @@ package final class EventOrderCheck: Check {
 
   private var tombstones = PerNode<TombstoneModel>()
 
-  override func didStart(_ node: Int) {
+  package func didStart(_ node: Int) {
     tombstones.reset(node, TombstoneModel())
   }
 
-  override func didEmit(_ event: EngineEvent, by node: Int) {
+  package func didEmit(_ event: EngineEvent, by node: Int) {
     guard case .member(let event) = event else {
       // The node's previous identity gets a member tombstone too.
       if case .generationRaised = event { tombstones[node].count += 1 }
@@ -33,7 +34,7 @@ package final class EventOrderCheck: Check {
       recordDown(id, at: node)
     case .up(let id):
       // If two processes share an identity, one may leave while the other keeps running.
-      let history = simulation.ledger.history
+      let history = ledger.history
       let isShared = history.identityIndex(of: id).map { history.identities[$0].isAmbiguous }
       let phases: [MemberView.Phase] = isShared == true ? [.down, .left] : [.down]
       expect(phases, of: id, before: event, at: node)
@@ -48,10 +49,10 @@ package final class EventOrderCheck: Check {
     }
   }
 
-  override func inspect(_ members: [Member], _ engine: Engine, of node: Int) {
+  package func inspect(_ members: [Member], _ engine: Engine, of node: Int) {
     for member in members where !member.isSelf {
       guard let identity = identity(of: member.id, at: node) else { continue }
-      let reported = simulation.ledger.view(identity, at: node).phase
+      let reported = ledger.view(identity, at: node).phase
       let listed: MemberView.Phase = member.hasLeft ? .left : member.isDown ? .down : .live
       if reported != listed {
         fail(node, "lists \(member.id) as \(listed), but its events say \(reported)")
@@ -61,9 +62,9 @@ package final class EventOrderCheck: Check {
 
   private func handleJoin(_ id: MemberID, at node: Int) {
     guard let index = identity(of: id, at: node) else { return }
-    let identity = simulation.ledger.history.identities[index]
-    let view = simulation.ledger.view(index, at: node)
-    if let generation = simulation.ledger.views[node].generation(identity.nameIndex),
+    let identity = ledger.history.identities[index]
+    let view = ledger.view(index, at: node)
+    if let generation = ledger.views[node].generation(identity.nameIndex),
       id.generation < generation
     {
       fail(node, "\(id) joined after generation \(generation) of the same name")
@@ -92,7 +93,7 @@ package final class EventOrderCheck: Check {
     from downIncarnation: UInt64,
     at node: Int
   ) {
-    let reached = simulation.ledger.statusLog.incarnation(of: identity.key)
+    let reached = ledger.statusLog.incarnation(of: identity.key)
     let stored = simulation.nodes[node].read { $0.status(of: identity.key)?.incarnation } ?? reached
     guard min(stored, reached) <= downIncarnation else { return }
     fail(
@@ -104,7 +105,7 @@ package final class EventOrderCheck: Check {
 
   /// Records the incarnation at which a node reports a member as down, from the member table.
   private func recordDown(_ id: MemberID, at node: Int) {
-    guard let index = simulation.ledger.history.identityIndex(of: id) else { return }
+    guard let index = ledger.history.identityIndex(of: id) else { return }
     let status = simulation.nodes[node].read { $0.status(of: MemberKey(id)) }
     tombstones[node].recordDown(index, status?.incarnation)
   }
@@ -113,8 +114,8 @@ package final class EventOrderCheck: Check {
     guard let earlier = identity(of: old, at: node),
       let later = identity(of: new, at: node)
     else { return }
-    let nameIndex = simulation.ledger.history.identities[later].nameIndex
-    if simulation.ledger.views[node].listedIdentity(nameIndex) != earlier
+    let nameIndex = ledger.history.identities[later].nameIndex
+    if ledger.views[node].listedIdentity(nameIndex) != earlier
       || new.generation <= old.generation
     {
       fail(node, "\(new) replaced \(old), which was not listed or is not older")
@@ -123,7 +124,7 @@ package final class EventOrderCheck: Check {
   }
 
   private func addTombstone(_ id: MemberID, at node: Int) {
-    guard let index = simulation.ledger.history.identityIndex(of: id) else { return }
+    guard let index = ledger.history.identityIndex(of: id) else { return }
     tombstones[node].add(index, now: simulation.clockReading(of: node))
   }
 
@@ -134,12 +135,12 @@ package final class EventOrderCheck: Check {
     at node: Int
   ) {
     guard let identity = identity(of: id, at: node) else { return }
-    let phase = simulation.ledger.view(identity, at: node).phase
+    let phase = ledger.view(identity, at: node).phase
     if !phases.contains(phase) { fail(node, "reported “\(event)”, but the member was \(phase)") }
   }
 
   private func identity(of id: MemberID, at node: Int) -> Int? {
-    let identity = simulation.ledger.history.identityIndex(of: id)
+    let identity = ledger.history.identityIndex(of: id)
     if identity == nil { fail(node, "reported \(id), which never existed") }
     return identity
   }

@@ -1,16 +1,16 @@
 import GrapevineCore
+package import GrapevineSimulation
 
 /// Checks that after the faults, every node lists exactly the live nodes.
 ///
 /// Scenarios and the swarm run it through ``Simulation/requireExactMembership(among:)``. The check
 /// trusts each engine's fingerprint. If some nodes lack the capacity for all state, it also trusts
 /// their `stateRefused` counters.
-package final class MembershipCheck: Check {
-  package override class var name: String { "accord" }
-  package override class var guarantee: String {
+package enum MembershipCheck: Guarantee {
+  package static var name: String { "accord" }
+  package static var guarantee: String {
     "after the faults every live node lists all live nodes as live, and after a while no others"
   }
-  package override class var isAlwaysEnabled: Bool { true }
 }
 
 extension Simulation {

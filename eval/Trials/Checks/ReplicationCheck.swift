@@ -1,12 +1,13 @@
-import GrapevineCore
+package import GrapevineCore
+package import GrapevineSimulation
 
 /// Checks that every live member has the awaited version when a wait for replication succeeds.
 ///
 /// It trusts the waiting engine to report the version it waits for and the members it considers
 /// live.
-package final class ReplicationCheck: Check {
-  package override class var name: String { "spread" }
-  package override class var guarantee: String {
+package final class ReplicationCheck: FullCheck, Check {
+  package static var name: String { "spread" }
+  package static var guarantee: String {
     "when a wait for replication succeeds, every live member holds the version"
   }
 
@@ -27,11 +28,11 @@ package final class ReplicationCheck: Check {
 
   private var states = PerNode<State>()
 
-  override func didStart(_ node: Int) {
+  package func didStart(_ node: Int) {
     states.reset(node, State(forgotAt: simulation.time))
   }
 
-  override func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
+  package func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
     guard engine.replicationWaitCount > 0 else { return }
     for (ticket, version) in engine.pendingReplicationWaits {
       if let last = states[node].lastTicket, ticket <= last { continue }
@@ -42,7 +43,7 @@ package final class ReplicationCheck: Check {
     }
   }
 
-  override func didEmit(_ event: EngineEvent, by node: Int) {
+  package func didEmit(_ event: EngineEvent, by node: Int) {
     switch event {
     case .member(.expired), .member(.replaced): states[node].forgotAt = simulation.time
     case .replicationFinished(let ticket, let missing):

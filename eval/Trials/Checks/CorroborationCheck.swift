@@ -1,4 +1,5 @@
-import GrapevineCore
+package import GrapevineCore
+package import GrapevineSimulation
 
 /// Checks that a node declares a member down only after enough suspicions have lasted long enough.
 ///
@@ -8,9 +9,9 @@ import GrapevineCore
 /// - the counters of down declarations and of pauses
 /// - the time at which a member was last heard from
 /// - whether another member could have confirmed a suspicion
-package final class CorroborationCheck: Check {
-  package override class var name: String { "corroboration" }
-  package override class var guarantee: String {
+package final class CorroborationCheck: FullCheck, Check {
+  package static var name: String { "corroboration" }
+  package static var guarantee: String {
     "a node declares a silent member down only after two observers have suspected it "
       + "for suspicionGrace, or one for singleSuspicionGrace, or one for suspicionGrace "
       + "if no other member could confirm it"
@@ -39,11 +40,11 @@ package final class CorroborationCheck: Check {
 
   private var states = PerNode<State>()
 
-  override func didStart(_ node: Int) {
+  package func didStart(_ node: Int) {
     states.reset(node, State())
   }
 
-  override func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
+  package func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
     let count = engine.node.outbox.detections.silence
     if count != states[node].downCount {
       verify(input, engine, at: node, downCount: count - states[node].downCount)
@@ -60,7 +61,7 @@ package final class CorroborationCheck: Check {
     guard case .deadline = input else {
       return fail(node, "declared a member down before any deadline")
     }
-    let downMembers = simulation.ledger.downMembers(at: node)
+    let downMembers = ledger.downMembers(at: node)
     let corroborated = downMembers.count { isCorroborated($0, engine, at: node) }
     guard corroborated < downCount else { return }
     fail(

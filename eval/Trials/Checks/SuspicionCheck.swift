@@ -1,4 +1,5 @@
-import GrapevineCore
+package import GrapevineCore
+package import GrapevineSimulation
 
 /// Checks that a node pings a member often and long enough before it suspects that member.
 ///
@@ -6,9 +7,9 @@ import GrapevineCore
 ///
 /// The check trusts the engine to report which members it suspects, and when it last heard from
 /// each member.
-package final class SuspicionCheck: Check {
-  package override class var name: String { "accusations" }
-  package override class var guarantee: String {
+package final class SuspicionCheck: FullCheck, Check {
+  package static var name: String { "accusations" }
+  package static var guarantee: String {
     "a node suspects only members that it has pinged twice since it last heard from them, the "
       + "first time at least an interval ago, or whose process has ended"
   }
@@ -32,17 +33,17 @@ package final class SuspicionCheck: Check {
   private var pinged: [MemberKey] = []
   private var states = PerNode<State>()
 
-  override func didStart(_ node: Int) {
+  package func didStart(_ node: Int) {
     states.reset(node, State())
   }
 
-  override func didSend(_ packet: [UInt8], from node: Int, to target: Endpoint) {
+  package func didSend(_ packet: [UInt8], from node: Int, to target: Endpoint) {
     guard packet.kind == .ping, packet.count == PacketHeader.size + Ping.headerSize else { return }
     var reader = WireReader(PacketHeader.size..<packet.count)
     if let ping = try? Ping.read(packet.span, &reader) { pinged.append(ping.target) }
   }
 
-  override func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
+  package func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
     if engine.node.outbox.metrics.accusationsOut != states[node].suspicionCount {
       states[node].suspicionCount = engine.node.outbox.metrics.accusationsOut
       verify(engine, after: input, at: node)
@@ -72,7 +73,7 @@ package final class SuspicionCheck: Check {
       states[node].suspected[key] = suspicion.incarnation
       // This injected fault makes engines suspect members without cause.
       guard !simulation.injectedFaultSites.contains(.spuriousSuspicion) else { continue }
-      let member = simulation.ledger.history.id(of: key)
+      let member = ledger.history.id(of: key)
       if case .stream = input, member.map(simulation.faults.hasEnded) == true { continue }
       let probe = states[node].probes[key]
       if let probe, probe.count > 1, probe.firstAt >= engine.heardAt(key),

@@ -1,29 +1,30 @@
-import GrapevineCore
+package import GrapevineCore
+package import GrapevineSimulation
 
 /// Checks that every value on a replica was written by its owner, to that key, at that version.
-package final class ValueCheck: Check {
-  package override class var name: String { "values" }
-  package override class var guarantee: String {
+package final class ValueCheck: FullCheck, Check {
+  package static var name: String { "values" }
+  package static var guarantee: String {
     "a value seen on any replica was written by its owner, to that key, at that version"
   }
 
-  override func didEmit(_ event: EngineEvent, by node: Int) {
+  package func didEmit(_ event: EngineEvent, by node: Int) {
     guard case .member(.keySet(let id, let entry)) = event,
-      let identity = simulation.ledger.history.unambiguousIndex(id)
+      let identity = ledger.history.unambiguousIndex(id)
     else { return }
     verify(entry, of: identity, "reported", at: node)
   }
 
-  override func didSample(_ sample: MemberSample, at node: Int) {
+  package func didSample(_ sample: MemberSample, at node: Int) {
     guard let key = sample.key, let entry = key.entry,
-      !simulation.ledger.history.didWrite(entry, key.index, sample.identity)
+      !ledger.history.didWrite(entry, key.index, sample.identity)
     else { return }
     verify(entry, of: sample.identity, "reads", at: node)
   }
 
-  override func inspect(_ members: [Member], _ engine: Engine, of node: Int) {
+  package func inspect(_ members: [Member], _ engine: Engine, of node: Int) {
     for member in members {
-      guard let identity = simulation.ledger.history.unambiguousIndex(member.id) else { continue }
+      guard let identity = ledger.history.unambiguousIndex(member.id) else { continue }
       for entry in member.allEntries where !entry.isDeleted {
         verify(entry, of: identity, "shows", at: node)
       }
@@ -31,8 +32,8 @@ package final class ValueCheck: Check {
   }
 
   private func verify(_ entry: Entry, of identity: Int, _ verb: String, at node: Int) {
-    guard simulation.ledger.history.keyIndex(matching: entry, of: identity) == nil else { return }
-    let id = simulation.ledger.history.identities[identity].id
+    guard ledger.history.keyIndex(matching: entry, of: identity) == nil else { return }
+    let id = ledger.history.identities[identity].id
     fail(node, "\(verb) \(entry) of \(id), which never wrote it")
   }
 }

@@ -1,11 +1,12 @@
 import GrapevineCore
+import GrapevineSimulation
 
 /// The ground truth of a run: all writes, each node's events, and all member status changes.
 ///
 /// Checks compare engines against the ledger. The ledger reads some facts from an engine's own
 /// counters and state as they happen: suspicions, down declarations, refutations, internal entries,
 /// and whether the node has left.
-final class Ledger {
+final class Ledger: Recorder {
   @exclusivity(unchecked) var history = History()
   /// For each node, the view built from its process's events.
   @exclusivity(unchecked) var views = PerNode<ObserverView>()

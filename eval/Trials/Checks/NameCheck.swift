@@ -1,30 +1,31 @@
-import GrapevineCore
+package import GrapevineCore
+import GrapevineSimulation
 
 /// Checks that no node lists a name twice, and that name conflicts are resolved after the faults.
-package final class NameCheck: Check {
-  package override class var name: String { "names" }
-  package override class var guarantee: String {
+package final class NameCheck: FullCheck, Check {
+  package static var name: String { "names" }
+  package static var guarantee: String {
     "no node ever lists two members with one name, and after the faults no two processes share one"
   }
 
-  override func didEmit(_ event: EngineEvent, by node: Int) {
+  package func didEmit(_ event: EngineEvent, by node: Int) {
     guard case .member(.joined(let id)) = event,
-      let identity = simulation.ledger.history.identityIndex(of: id)
+      let identity = ledger.history.identityIndex(of: id)
     else { return }
-    let identities = simulation.ledger.history.identities
-    if let other = simulation.ledger.views[node].listedIdentity(identities[identity].nameIndex) {
+    let identities = ledger.history.identities
+    if let other = ledger.views[node].listedIdentity(identities[identity].nameIndex) {
       fail(node, "reported that \(id) joined, but still lists \(identities[other].id)")
     }
   }
 
-  override func inspect(_ members: [Member], _ engine: Engine, of node: Int) {
+  package func inspect(_ members: [Member], _ engine: Engine, of node: Int) {
     for (first, second) in zip(members, members.dropFirst())
     where first.name.hasSameBytes(as: second.name) {
       fail(node, "lists both \(first.id) and \(second.id)")
     }
   }
 
-  override func didConverge(_ group: [Int]) {
+  package func didConverge(_ group: [Int]) {
     var holders: [NameKey: Int] = [:]
     for node in group where simulation.isMember(node) {
       let id = simulation.nodes[node].engine.localID

@@ -1,14 +1,14 @@
 import GrapevineCore
+package import GrapevineSimulation
 
 /// Checks that dead members are reported as down and then forgotten in time.
 ///
 /// Scenarios run it through ``Simulation/requireNoStaleMembers(detection:removal:)``.
-package final class StaleMemberCheck: Check {
-  package override class var name: String { "ghosts" }
-  package override class var guarantee: String {
+package enum StaleMemberCheck: Guarantee {
+  package static var name: String { "ghosts" }
+  package static var guarantee: String {
     "a dead member is reported as down in time, and forgotten in time"
   }
-  package override class var isAlwaysEnabled: Bool { true }
 
   /// The time within which every node must detect that a member is dead.
   package static let detectionLimit = FalsePositiveCheck.window

@@ -1,13 +1,14 @@
-import GrapevineCore
+package import GrapevineCore
+package import GrapevineSimulation
 
 /// Checks that one input causes no more packets of each kind than the protocol needs.
 ///
 /// It trusts the engine's counts of pushes, observed members, suspected members, zones,
 /// replication waits and lock packets. It also trusts the engine to say whether an address belongs
 /// to a member.
-package final class ExchangeCheck: Check {
-  package override class var name: String { "exchanges" }
-  package override class var guarantee: String {
+package final class ExchangeCheck: FullCheck, Check {
+  package static var name: String { "exchanges" }
+  package static var guarantee: String {
     "an input causes no more packets of a kind than the protocol needs, and a stranger's packet is "
       + "answered with at most eight times its bytes, or with one packet"
   }
@@ -46,12 +47,12 @@ package final class ExchangeCheck: Check {
     var takeoverCount: Int
   }
 
-  override func didStart(_ node: Int) {
+  package func didStart(_ node: Int) {
     let configuration = simulation.nodes[node].configuration
     states.reset(node, State(limits: PacketLimits(configuration)))
   }
 
-  override func didSend(_ packet: [UInt8], from node: Int, to target: Endpoint) {
+  package func didSend(_ packet: [UInt8], from node: Int, to target: Endpoint) {
     // Ignore message packets, which are paced by their window and rate, not by inputs.
     guard !packet.isChannelPacket else { return }
     packets.append((target, packet.count))
@@ -62,7 +63,7 @@ package final class ExchangeCheck: Check {
     counts[Int(packet.kind?.rawValue ?? 0)] += 1
   }
 
-  override func didEmit(_ event: EngineEvent, by node: Int) {
+  package func didEmit(_ event: EngineEvent, by node: Int) {
     switch event {
     case .member(.joined(let id)), .member(.replaced(_, by: let id)):
       newMembers.append(MemberKey(id))
@@ -70,7 +71,7 @@ package final class ExchangeCheck: Check {
     }
   }
 
-  override func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
+  package func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
     let newPushCount = engine.node.outbox.metrics.pushesOut - states[node].pushCount
     let zones = engine.node.zoneCounts
     if !packets.isEmpty {
