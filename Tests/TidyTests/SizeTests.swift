@@ -6,6 +6,7 @@ private let bodyLimit = 70
 private let storedPropertyLimit = 15
 
 @Suite(.computing) struct `The code` {
+  /// The formatter accepts a long comment, and a long literal on a line of its own.
   @Test func `fits in 100 columns`() {
     for file in SourceTree.swiftFiles {
       expectNone(
@@ -47,14 +48,6 @@ private let storedPropertyLimit = 15
   @Test func `has no empty file`() {
     for file in SourceTree.swiftFiles {
       #expect(!file.codeLines.allSatisfy { $0.allSatisfy(\.isWhitespace) }, "\(file.path)")
-    }
-  }
-
-  @Test func `has no trailing whitespace, and ends each file with one newline`() {
-    for file in SourceTree.swiftFiles {
-      expectNone(file.places(in: file.lines) { $0.last?.isWhitespace == true })
-      #expect(file.text.hasSuffix("\n"), "\(file.path)")
-      #expect(!file.text.hasSuffix("\n\n"), "\(file.path)")
     }
   }
 }

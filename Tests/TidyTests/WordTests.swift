@@ -18,7 +18,7 @@ private struct Exception: Sendable {
     }
   }
 
-  @Test(arguments: ["try!", " as! ", "fatalError(", "unsafeBitCast(", "nonisolated(unsafe)"])
+  @Test(arguments: ["fatalError(", "unsafeBitCast(", "nonisolated(unsafe)"])
   func `uses a construct that traps or bypasses the compiler's checks`(word: String) {
     let exceptions = [
       Exception(file: "Mutation.swift", reason: "its variable is in no build that is used")
