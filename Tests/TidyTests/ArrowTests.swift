@@ -119,10 +119,7 @@ private let arrows = [
     let users = SourceTree.swiftFiles(under: "eval").filter {
       $0.imports.contains("GrapevineCommand")
     }
-    let allowed = [
-      "Bench/Thresholds", "Machine/TemporaryFolder", "Page/Report", "Processes/ProcessTrial",
-    ]
-    #expect(users.map(\.path) == allowed.map { "eval/Main/\($0).swift" })
+    #expect(users.map(\.path) == ["eval/Main/Machine/TemporaryFolder.swift"])
   }
 
   @Test func `does not use Foundation, Dispatch or the legacy testing library`() {

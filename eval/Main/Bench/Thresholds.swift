@@ -1,5 +1,4 @@
 internal import EvalScenarios
-internal import GrapevineCommand
 internal import GrapevineCommandLine
 internal import GrapevineCore
 

@@ -1,5 +1,4 @@
 internal import EvalScenarios
-internal import GrapevineCommand
 internal import GrapevineCommandLine
 
 /// Runs the measurements for `eval report`, and writes them as one HTML page with plots.

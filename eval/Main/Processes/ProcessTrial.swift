@@ -1,6 +1,5 @@
 internal import EvalScenarios
 internal import Glibc
-internal import GrapevineCommand
 internal import GrapevineCommandLine
 internal import GrapevineCore
 
