@@ -43,7 +43,7 @@ enum Invocation {
     if words.contains("--version") {
       self = .text(VersionText.text)
     } else if first == "node" {
-      self = .node(try NodeOptions(arguments: rest, of: Self.program, variables: variables))
+      self = .node(try NodeOptions(arguments: rest, variables: variables))
     } else if let command = Subcommand(rawValue: "\(first)") {
       self = .command(command, try CommandOptions(rest, of: command, variables: variables))
     } else if first.isOption {
@@ -89,17 +89,9 @@ enum Invocation {
 }
 
 extension Invocation {
-  /// The entry point of `grapevine node`.
-  ///
-  /// Its help shows the executable as the user typed it, because `grapevine` may not be on `PATH`.
-  private static var program: NodeProgram {
-    let command = ByteText.word(CommandLine.arguments.first ?? "grapevine")
-    return NodeProgram(name: "grapevine", command: command)
-  }
-
   private static func help(on topic: String) -> String {
     switch topic {
-    case "node": program.help
+    case "node": NodeHelp.help(executable: ProcessIdentity.executable).text
     case "man": ManPage.text
     case "bash": Completion.bash
     case "zsh": Completion.zsh

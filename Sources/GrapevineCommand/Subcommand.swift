@@ -63,7 +63,7 @@ enum Subcommand: String, CaseIterable, Sendable {
     }
   }
 
-  var help: String { commandHelp.text(of: "grapevine") }
+  var help: String { commandHelp.text }
 
   var commandHelp: CommandHelp {
     CommandHelp(

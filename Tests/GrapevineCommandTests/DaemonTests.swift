@@ -14,8 +14,7 @@ import Testing
   }
 
   private func node(_ arguments: [Argument] = [], with texts: String...) throws -> NodeOptions {
-    let program = NodeOptions.temporaryNode.program
-    return try NodeOptions(arguments: arguments, of: program, variables: variables(texts))
+    try NodeOptions(arguments: arguments, variables: variables(texts))
   }
 
   @Test func `variables mean the same as options, and give way to them`() throws {

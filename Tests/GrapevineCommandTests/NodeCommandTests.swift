@@ -6,23 +6,21 @@ import Testing
 @testable import GrapevineCommand
 @testable import GrapevineCommandLine
 
-let testProgram: NodeProgram = NodeProgram(name: "grapevine", command: "grapevine")
-
 @Suite struct NodeCommandTests {
   private func options(_ arguments: String...) throws -> NodeOptions {
-    try NodeOptions(arguments: arguments.map { Argument($0) }, of: testProgram)
+    try NodeOptions(arguments: arguments.map { Argument($0) })
   }
 
   private func failure(_ arguments: [String]) -> String? {
     let error = #expect(throws: (any Error).self) {
-      try NodeOptions(arguments: arguments.map { Argument($0) }, of: testProgram)
+      try NodeOptions(arguments: arguments.map { Argument($0) })
     }
     return error.map { "\($0)" }
   }
 
   @Test func `by default, a node binds port 7000 and is named after its host and port`() throws {
     let options = try options()
-    #expect(options == NodeOptions(program: testProgram))
+    #expect(options == NodeOptions())
     #expect(options.bind == ":7000")
     #expect(options.name == "\(ProcessIdentity.hostName)-7000")
     #expect(try self.options("--bind=[::1]:81").name == "\(ProcessIdentity.hostName)-81")
@@ -36,7 +34,7 @@ let testProgram: NodeProgram = NodeProgram(name: "grapevine", command: "grapevin
   }
 
   @Test func `each option is parsed into its field`() throws {
-    var expected = NodeOptions(program: testProgram)
+    var expected = NodeOptions()
     expected.bind = "[::1]:7001"
     expected.joinAddresses = ["a.example", "[::1]:7000", "::1", "10.0.0.7", "b:1"]
     expected.joinTimeout = .milliseconds(1_500)
@@ -148,7 +146,7 @@ let testProgram: NodeProgram = NodeProgram(name: "grapevine", command: "grapevin
   }
 
   @Test func `the help lists every option and command within 80 columns`() throws {
-    let text = testProgram.help
+    let text = NodeHelp.help(executable: "grapevine").text
     #expect(text.split(separator: "\n").allSatisfy { $0.count <= 80 })
     for option in NodeOptions.table { #expect(text.contains("  \(option.name)")) }
     for (usage, _) in Request.instructionUsages { #expect(text.contains("  \(usage)")) }
@@ -157,8 +155,8 @@ let testProgram: NodeProgram = NodeProgram(name: "grapevine", command: "grapevin
   @Test(arguments: ["--bind", "--join-timeout", "--interval", "--state", "--status-page"])
   func `the defaults in the help match the actual defaults`(name: String) throws {
     let option = try #require(NodeOptions.table.first { $0.name == name })
-    var options = NodeOptions(program: testProgram)
+    var options = NodeOptions()
     try option.assign(&options, Argument(option.defaultText(options)))
-    #expect(options == NodeOptions(program: testProgram))
+    #expect(options == NodeOptions())
   }
 }

@@ -15,7 +15,6 @@ import Testing
     page: Node.StatusPage = .local
   ) throws -> Node {
     var configuration = NodeOptions(
-      program: testProgram,
       bind: bind,
       explicitName: name,
       statusPage: page

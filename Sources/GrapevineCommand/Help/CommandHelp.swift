@@ -30,7 +30,7 @@ struct CommandHelp {
   let details: [Section]
 
   static var all: [CommandHelp] {
-    [NodeHelp.help(of: NodeOptions.temporaryNode.program)] + Subcommand.allCases.map(\.commandHelp)
+    [NodeHelp.help(executable: "grapevine")] + Subcommand.allCases.map(\.commandHelp)
   }
 
   var sections: [Section] {
@@ -38,8 +38,8 @@ struct CommandHelp {
     return [("options:", entries)] + details
   }
 
-  func text(of program: String) -> String {
-    let opening = ["\(program) \(name): \(summary)", ""] + usage + [""]
+  var text: String {
+    let opening = ["grapevine \(name): \(summary)", ""] + usage + [""]
     let rest = sections.flatMap { Help.section($0, $1, $1[0].0.isEmpty ? 2 : 24) }
     return (opening + TextLayout.wrapped(explanation, Help.columns) + rest).joined(separator: "\n")
   }

@@ -2,13 +2,13 @@ internal import GrapevineCommandLine
 
 /// The text that `node --help` prints.
 enum NodeHelp {
-  static func help(of program: NodeProgram) -> CommandHelp {
+  static func help(executable: String) -> CommandHelp {
     CommandHelp(
       name: "node",
-      summary: Help.nodeSummary,
-      usage: ["usage: \(program.command) node [OPTIONS]"],
+      summary: "runs a real node, prints cluster events, and takes commands",
+      usage: ["usage: \(executable) node [OPTIONS]"],
       explanation: explanation,
-      options: NodeOptions.table.map { .init($0, defaults: NodeOptions(program: program)) },
+      options: NodeOptions.table.map { .init($0, defaults: NodeOptions()) },
       details: [
         ("commands on standard input:", Request.instructionUsages),
         ("events, which --json has in “event”:", [("", events.joined(separator: ", "))]),

@@ -1,8 +1,11 @@
 internal import Glibc
 
-/// The process ID and the host name, from which default node names are built.
+/// The process's ID, executable and host name.
 enum ProcessIdentity {
   static var pid: Int { Int(getpid()) }
+
+  /// The executable as the user typed it, for hints, because `grapevine` may not be on `PATH`.
+  static var executable: String { ByteText.word(CommandLine.arguments.first ?? "grapevine") }
 
   /// The host name, or `node` if it is unavailable.
   static var hostName: String {

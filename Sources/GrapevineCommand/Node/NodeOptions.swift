@@ -4,7 +4,6 @@ internal import GrapevineCore
 
 /// Stores a node's command-line options and their defaults, and starts a node from them.
 struct NodeOptions: OptionTarget, Sendable, Equatable {
-  var program: NodeProgram
   var bind = ":7000"
   var joinAddresses: [String] = []
   var joinTimeout: Duration = .seconds(10)
@@ -38,12 +37,7 @@ struct NodeOptions: OptionTarget, Sendable, Equatable {
   var checkRunCount: Int = 3
 
   /// The defaults for a temporary node, which joins only while one command runs.
-  static let temporaryNode = NodeOptions(
-    program: NodeProgram(name: "grapevine", command: "grapevine"),
-    bind: ":0",
-    joinTimeout: .seconds(5),
-    statusPage: .off
-  )
+  static let temporaryNode = NodeOptions(bind: ":0", joinTimeout: .seconds(5), statusPage: .off)
 
   /// The kind of network that the gossip settings are tuned for.
   enum Preset: Sendable {
@@ -69,13 +63,9 @@ extension NodeOptions {
   /// Parses the arguments that follow `node`.
   ///
   /// - Throws: ``UsageError``, which names the invalid argument and the expected form.
-  init(
-    arguments: [Argument],
-    of program: NodeProgram,
-    variables: OptionVariables = OptionVariables()
-  ) throws {
-    self.init(program: program)
-    let command = "\(program.name) node"
+  init(arguments: [Argument], variables: OptionVariables = OptionVariables()) throws {
+    self.init()
+    let command = "grapevine node"
     let given = try Option.parse(arguments, using: Self.table, of: (command, "\(command) --help")) {
       throw UsageError("node takes only options, not “\($0)”; to join a node there: --join \($0)")
     }

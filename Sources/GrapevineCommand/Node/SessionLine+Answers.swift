@@ -26,7 +26,7 @@ extension SessionLine {
     let address = node.address.isIPv6 ? "'\(node.address)'" : "\(node.address)"
     details += [
       "to join it from another terminal:",
-      "\(options.program.command) node --bind :0 --join \(address)"
+      "\(ProcessIdentity.executable) node --bind :0 --join \(address)"
         + (options.preset == .lan ? "" : " --preset \(options.preset)")
         + (labelText.map { " --label \($0)" } ?? "")
         + (options.keyFile.map { " --key-file \(ByteText.word($0))" } ?? ""),
