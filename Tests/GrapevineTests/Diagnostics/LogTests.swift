@@ -154,6 +154,18 @@ import Testing
     #expect(record.fields[0].value == address && record.fields[1].value != "")
   }
 
+  @Test func `Every sink gets names and keys with control characters escaped`() async throws {
+    let sink = Sink()
+    let a = try makeNode("a\u{7}") { $0.logSink = sink }
+    let b = try makeNode("b\u{1b}[2J")
+    try await b.join([a.address.description])
+    try b.set("one\ntwo", "value")
+    try await eventually("the key is logged") { sink.records.contains { $0.message == "key set" } }
+    let record = try #require(sink.records.first { $0.message == "key set" })
+    #expect(record.node == #"a\u{7}"#)
+    #expect(record.fields.map(\.value) == [#"b\u{1b}[2J#\#(b.id.generation)"#, #"one\ntwo"#])
+  }
+
   @Test func `A sink receives no records below its minimum level`() async throws {
     let sink = Sink(.error)
     let a = try makeNode { $0.logSink = sink }

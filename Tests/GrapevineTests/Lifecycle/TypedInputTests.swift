@@ -26,7 +26,7 @@ import Testing
     try await eventually("it is told") { sink.records("ignored white space").count == 2 }
     #expect(
       sink.records("ignored white space").map { $0.fields.map(\.value) }
-        == [["name", "“b\n”"], ["gossip.label", "“production\r\n”"]]
+        == [["name", #"“b\n”"#], ["gossip.label", #"“production\r\n”"#]]
     )
   }
 

@@ -75,6 +75,9 @@ extension LogRecord: CustomStringConvertible {
 /// By default warnings and errors go to standard error, through a ``StandardErrorSink``. The trait
 /// `SwiftLog` adds a sink for swift-log.
 ///
+/// Control characters, which another member's name or keys may contain, arrive escaped: `\n`,
+/// `\u{1b}`.
+///
 /// The sink gets one record at a time, in order and outside all locks. The sinks of a ``Node/Loop``
 /// share a thread, so a slow sink delays other sinks, but neither watchers nor gossip. Up to 1,000
 /// records are queued. Further records are dropped, and a separate record reports how many.

@@ -29,10 +29,11 @@ final class NodeLog: Sendable {
     delivery = sink.map { sink in
       Delivery(thread: thread, hasPending: { records.withLock { $0.hasPending } }) {
         guard let entry = records.withLock({ Self.next(of: &$0, node) }) else { return false }
+        let record = entry.record.printable
         if let sink = sink as? StandardErrorSink {
-          sink.log(entry.record, at: entry.time)
+          sink.log(record, at: entry.time)
         } else {
-          sink.log(entry.record)
+          sink.log(record)
         }
         return true
       }
@@ -89,6 +90,14 @@ final class NodeLog: Sendable {
     let named = fields().map { LogRecord.Field(name: $0.key, value: $0.value) }
     let record = LogRecord(level: level, node: node, message: message(), fields: named)
     _ = records.withLock { $0.append(Entry(record: record)) }
+  }
+}
+
+extension LogRecord {
+  /// The record with its control characters escaped, since other members choose names and keys.
+  fileprivate var printable: LogRecord {
+    let fields = fields.map { Field(name: $0.name, value: $0.value.printable) }
+    return LogRecord(level: level, node: node.printable, message: message.printable, fields: fields)
   }
 }
 
