@@ -56,7 +56,7 @@ extension NodeError {
       case invalidChange
       case joinFailed
       case leaveFailed
-      case spreadIncomplete
+      case replicationIncomplete
       case invalidTransition
       case sizeNotReached
       case keysMissing
@@ -95,7 +95,7 @@ extension NodeError {
     /// The node has left, but none of the live members that it notified acknowledged the leave.
     public static let leaveFailed = Code(kind: .leaveFailed)
     /// The timeout expired before all live members had replicated a version.
-    public static let replicationIncomplete = Code(kind: .spreadIncomplete)
+    public static let replicationIncomplete = Code(kind: .replicationIncomplete)
     /// The node can't change from its current shard state to the requested one; the cause is a
     /// `StateTransitionError`.
     public static let invalidTransition = Code(kind: .invalidTransition)
@@ -133,9 +133,6 @@ extension NodeError {
 
 extension NodeError.Code: CustomStringConvertible {
   /// The code's name, such as `addressInUse`.
-  ///
-  /// ``replicationIncomplete`` still prints as `spreadIncomplete`, for programs that compare the
-  /// text.
   public var description: String { kind.rawValue }
 }
 
@@ -174,8 +171,8 @@ extension NodeError {
     self.init(
       .invalidConfiguration,
       value: error.value,
-      reason: error.problem.map { "\(error.currentName) can't be used, as \($0)" }
-        ?? "\(error.currentName) must be \(error.rule)",
+      reason: error.problem.map { "\(error.name) can't be used, as \($0)" }
+        ?? "\(error.name) must be \(error.rule)",
       cause: error
     )
   }

@@ -108,7 +108,6 @@ extension GossipConfiguration {
     _ rule: String
   ) throws(InvalidConfiguration) {
     guard !isValid else { return }
-    let name = InvalidConfiguration.stableName(of: "gossip." + name)
-    throw InvalidConfiguration(name: name, value: value, rule: rule)
+    throw InvalidConfiguration(name: "gossip." + name, value: value, rule: rule)
   }
 }

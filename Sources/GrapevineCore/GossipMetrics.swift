@@ -206,14 +206,3 @@ extension GossipMetrics: CustomStringConvertible {
     """
   }
 }
-
-/// The former name of ``GossipMetrics``.
-///
-/// This alias hides the `Metrics` module of swift-metrics.
-@available(
-  *,
-  deprecated,
-  message:
-    "now GossipMetrics; for swift-metrics write Timer or CoreMetrics.Timer, not Metrics.Timer"
-)
-public typealias Metrics = GossipMetrics

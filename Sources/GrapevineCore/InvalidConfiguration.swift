@@ -1,8 +1,6 @@
 /// A setting that is out of its range.
 public struct InvalidConfiguration: Error, Hashable, Sendable, CustomStringConvertible {
   /// The setting's name, such as `gossip.interval`.
-  ///
-  /// A renamed setting keeps its former name here; ``description`` has the current one.
   public let name: String
   /// The value that was given.
   public let value: String
@@ -29,7 +27,7 @@ public struct InvalidConfiguration: Error, Hashable, Sendable, CustomStringConve
   package var reason: String { problem ?? "it must be \(rule)" }
 
   /// The error as a sentence.
-  public var description: String { "\(currentName) is \(value): \(reason)".printable }
+  public var description: String { "\(name) is \(value): \(reason)".printable }
 }
 
 extension InvalidConfiguration {

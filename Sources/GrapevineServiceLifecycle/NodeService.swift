@@ -23,7 +23,7 @@
     private var node: Node?
     private let addresses: [String]
     private let timeout: Duration?
-    var drain: @Sendable (Node) -> Duration
+    private let drain: Duration?
     private var work: [Program.Work] = []
     private var servers: [any Service] = []
 
@@ -49,7 +49,7 @@
       start = { node }
       self.addresses = addresses
       self.timeout = timeout
-      self.drain = { drain ?? Self.defaultDrain(of: $0) }
+      self.drain = drain
     }
 
     /// Creates a service that starts a node when the service runs.
@@ -85,7 +85,7 @@
       }
       self.addresses = addresses
       self.timeout = timeout
-      self.drain = { drain ?? Self.defaultDrain(of: $0) }
+      self.drain = drain
     }
 
     /// Returns a service that also runs `work`, such as a call to `serve` or `lead`.
@@ -138,7 +138,7 @@
       defer { program.cancel() }
       do {
         try await runUntilShutdown(node, program)
-        try await node.leave(drain: drain(node), afterDrain: program.stop)
+        try await node.leave(drain: drain ?? Self.defaultDrain(of: node), afterDrain: program.stop)
         if let error = program.error { throw error }
       } catch {
         guard Task.isShuttingDownGracefully || Task.isCancelled else {

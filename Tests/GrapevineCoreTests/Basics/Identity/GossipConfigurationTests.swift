@@ -139,7 +139,7 @@ private let durations: [Limit<Duration>] = [
     for value in [limit.allowed.lowerBound - 1, limit.allowed.upperBound + 1, .min, .max] {
       configuration[keyPath: limit.property] = value
       let error = refusal(of: configuration)
-      #expect(error?.currentName == "gossip.\(limit.name)")
+      #expect(error?.name == "gossip.\(limit.name)")
       #expect(error?.value == "\(value)" && error?.rule == rule)
     }
   }
@@ -163,7 +163,7 @@ private let durations: [Limit<Duration>] = [
     for value in past {
       configuration[keyPath: limit.property] = value
       let error = try #require(refusal(of: configuration))
-      #expect(error.currentName == "gossip.\(limit.name)")
+      #expect(error.name == "gossip.\(limit.name)")
       #expect(error.value == "\(value)")
     }
   }
