@@ -37,7 +37,7 @@ extension Node {
   ///   - `left`, `nameTaken` or `closed` if the node is no longer active.
   public func lead(
     _ name: String,
-    majorityOf: Int?,
+    majorityOf: Int? = nil,
     drain: Duration = .seconds(10),
     store: (any LockStore)? = nil,
     _ body: @escaping @Sendable (OwnershipLock) async throws -> Void
@@ -60,19 +60,6 @@ extension Node {
         }
       } catch is Resignation {}
     }
-  }
-
-  /// Calls ``lead(_:majorityOf:drain:store:_:)`` without a majority.
-  ///
-  /// **During a long network partition each side can have its own leader**, unless `store` keeps
-  /// the lock in etcd.
-  public func lead(
-    _ name: String,
-    drain: Duration = .seconds(10),
-    store: (any LockStore)? = nil,
-    _ body: @escaping @Sendable (OwnershipLock) async throws -> Void
-  ) async throws {
-    try await lead(name, majorityOf: nil, drain: drain, store: store, body)
   }
 
   /// The leader of the election `name` as far as this node knows, or nil if there is none.

@@ -57,7 +57,7 @@ extension Node {
   ///   - `left`, `nameTaken` or `closed` if the node is no longer active.
   public func withLocks<Result>(
     prefix: String,
-    majorityOf: Int?,
+    majorityOf: Int? = nil,
     sharder: (any Sharder<Peer>)? = nil,
     store: (any LockStore)? = nil,
     _ body: (LockRing) async throws -> Result
@@ -108,7 +108,7 @@ extension Node {
   ///   `invalidChange` for a negative `drain` or more `keys` than ``LockRing/listedKeyLimit``.
   public func withLocks<Algorithm, Result>(
     prefix: String,
-    majorityOf: Int?,
+    majorityOf: Int? = nil,
     placement: PeerSharder<Algorithm>,
     evenly keys: [String] = [],
     drain: Duration = .seconds(10),
@@ -126,39 +126,6 @@ extension Node {
     )
     try checkCapacity(for: rules)
     return try await LockRing(node: self, rules: rules, drain: drain, store: store).run(body)
-  }
-
-  /// Calls ``withLocks(prefix:majorityOf:sharder:store:_:)`` without a majority.
-  public func withLocks<Result>(
-    prefix: String,
-    sharder: (any Sharder<Peer>)? = nil,
-    store: (any LockStore)? = nil,
-    _ body: (LockRing) async throws -> Result
-  ) async throws -> Result {
-    try await withLocks(prefix: prefix, majorityOf: nil, sharder: sharder, store: store, body)
-  }
-
-  /// Calls ``withLocks(prefix:majorityOf:placement:evenly:drain:sharder:store:_:)`` without a
-  /// majority.
-  public func withLocks<Algorithm, Result>(
-    prefix: String,
-    placement: PeerSharder<Algorithm>,
-    evenly keys: [String] = [],
-    drain: Duration = .seconds(10),
-    sharder: (any Sharder<Peer>)? = nil,
-    store: (any LockStore)? = nil,
-    _ body: (LockRing) async throws -> Result
-  ) async throws -> Result {
-    try await withLocks(
-      prefix: prefix,
-      majorityOf: nil,
-      placement: placement,
-      evenly: keys,
-      drain: drain,
-      sharder: sharder,
-      store: store,
-      body
-    )
   }
 
   /// The member that lists `key` as held in the lock ring `prefix`; nil if none does.

@@ -17,25 +17,14 @@ public struct Peer: ShardPeer, Hashable, Sendable {
   /// The member's zone; nil if it has none.
   public let zone: String?
 
-  /// Creates a peer without a zone.
-  public init(
-    id: MemberID,
-    address: Endpoint,
-    state: PeerState,
-    weight: Int = 100,
-    isSelf: Bool = false
-  ) {
-    self.init(id: id, address: address, state: state, weight: weight, isSelf: isSelf, zone: nil)
-  }
-
-  /// Creates a peer in a zone.
+  /// Creates a peer.
   public init(
     id: MemberID,
     address: Endpoint,
     state: PeerState,
     weight: Int = 100,
     isSelf: Bool = false,
-    zone: String?
+    zone: String? = nil
   ) {
     self.id = id
     self.address = address

@@ -16,6 +16,7 @@ extension Node {
   ///
   /// - Parameters:
   ///   - question: The question, which counts as one of the ``lockRingLimit`` rings.
+  ///   - handling: A limit on concurrent requests, or an order for the requests of one key.
   ///   - majorityOf: The most members that ever serve the question at once, or nil for locks
   ///     without a majority. It can't be combined with `store`.
   ///   - drain: The maximum time that a move waits for a shard's requests and for `unload`.
@@ -23,52 +24,27 @@ extension Node {
   ///   - load: Returns the state of a shard that has arrived. The lock's key is the shard's name,
   ///     and its epoch is for fencing. If `load` throws, the shard goes to another server, and
   ///     this node tries again later.
-  ///   - answer: Handles a request. Requests run concurrently, even for one key. A request is
-  ///     cancelled when it has outlasted its caller's timeout by `drain`, when the shard's lock
-  ///     ends, or when it delays a move for too long. If it then throws, the shard is loaded again.
+  ///   - answer: Handles a request. By default, requests run concurrently, even for one key. A
+  ///     request is cancelled when it has outlasted its caller's timeout by `drain`, when the
+  ///     shard's lock ends, or when it delays a move for too long. If it then throws, the shard is
+  ///     loaded again.
   ///   - unload: Called after a shard's last request. In a planned move, the node still holds the
   ///     lock. A node that was closed doesn't call it.
   /// - Throws: An error from etcd, or `CancellationError`. Also ``NodeError`` with one of these
   ///   codes:
   ///   - `invalidChange` if the number of shards is out of range or differs from that of another
-  ///     server, and in the same cases as ``lead(_:majorityOf:drain:store:_:)``.
+  ///     server, if the limit in `handling` is below 1, and in the same cases as
+  ///     ``lead(_:majorityOf:drain:store:_:)``.
   ///   - `invalidMessage` if the question's name is empty or too long.
   ///   - `left`, `nameTaken` or `closed` if the node is no longer active.
   ///   - `cancelled` if the task is cancelled before the node has tried its seeds.
   public func serve<Request, Answer, Shard: Sendable>(
     _ question: ShardedQuestion<Request, Answer>,
+    handling: RequestHandling<Request> = RequestHandling(),
     majorityOf: Int? = nil,
     drain: Duration = .seconds(10),
     store: (any LockStore)? = nil,
     // Without `@concurrent`, passing an actor's initializer crashes the Swift 6.3 compiler.
-    load: @escaping @Sendable @concurrent (OwnershipLock) async throws -> Shard,
-    answer: @escaping @Sendable @concurrent (Shard, _ key: String, Request) async throws -> Answer,
-    unload: @escaping @Sendable @concurrent (Shard) async -> Void = { _ in }
-  ) async throws {
-    try await serve(
-      question,
-      handling: RequestHandling(),
-      majorityOf: majorityOf,
-      drain: drain,
-      store: store,
-      load: load,
-      answer: answer,
-      unload: unload
-    )
-  }
-
-  /// Answers `question` for the shards that this node holds, with a limit or an order of requests.
-  ///
-  /// In all else, it works like ``serve(_:majorityOf:drain:store:load:answer:unload:)``.
-  ///
-  /// - Throws: The errors of that call, and ``NodeError`` with the code `invalidChange` if the
-  ///   limit is below 1.
-  public func serve<Request, Answer, Shard: Sendable>(
-    _ question: ShardedQuestion<Request, Answer>,
-    handling: RequestHandling<Request>,
-    majorityOf: Int? = nil,
-    drain: Duration = .seconds(10),
-    store: (any LockStore)? = nil,
     load: @escaping @Sendable @concurrent (OwnershipLock) async throws -> Shard,
     answer: @escaping @Sendable @concurrent (Shard, _ key: String, Request) async throws -> Answer,
     unload: @escaping @Sendable @concurrent (Shard) async -> Void = { _ in }

@@ -10,7 +10,7 @@ import GrapevineSharding
 /// let itemCount = try await node.ask(carts, "apple", key: "cart-17")
 /// ```
 ///
-/// Members answer it with ``Node/serve(_:majorityOf:drain:store:load:answer:unload:)``.
+/// Members answer it with ``Node/serve(_:handling:majorityOf:drain:store:load:answer:unload:)``.
 public struct ShardedQuestion<Request: Sendable, Answer: Sendable>: Sendable {
   let base: ClusterQuestion<Request, Answer>
   /// The number of shards.
