@@ -46,6 +46,7 @@ package struct RingRules: Sendable {
     fingerprint = ShardKey(bytes: bytes).rawValue | 1
   }
 
+  package var hasPlacement: Bool { placement != nil }
   package var evenKeyCount: Int { evenKeys.locks.count }
 
   /// Returns a member of the ring that has another placement or other even keys.

@@ -37,7 +37,7 @@ public final class LockRing: Sendable {
     scope = LockScope(prefix: prefix)
     hasDrainPeriod = drain != nil
     let settings = runtime.inspectEngine { engine, _ in engine.configuration }
-    if let size = rules.majorityOf { try Self.check(majorityOf: size, store, settings) }
+    try rules.check(drain: drain, store: store, settings)
     var terms = RingTerms(name: prefix, drain: drain, majorityOf: rules.majorityOf)
     terms.usesEngine = store == nil
     self.terms = terms
@@ -60,27 +60,6 @@ public final class LockRing: Sendable {
         if !Task.isCancelled { engine.announce(value, in: scope, now: now) }
       }
     }
-  }
-
-  private static func check(
-    majorityOf size: Int,
-    _ store: (any LockStore)?,
-    _ settings: GossipConfiguration
-  ) throws(NodeError) {
-    let reason: String
-    let limit = RingTerms.sizeLimit(settings)
-    if store != nil {
-      reason = "pass either majorityOf or store, since a store grants locks by its own rules"
-    } else if !(1...RingTerms.sizeLimit).contains(size) {
-      reason = "pass the most members that ever run at once, from 1 to \(RingTerms.sizeLimit)"
-    } else if size > limit {
-      reason = "a packet can list only \(limit) members: raise gossip.maximumPacketSize"
-    } else if RingAnnouncement.capacity(in: settings.valueSizeLimit) == 0 {
-      reason = "the node has no room to announce it: raise gossip.valueSizeLimit"
-    } else {
-      return
-    }
-    throw NodeError(.invalidChange, value: "majorityOf: \(size)", reason: reason)
   }
 }
 

@@ -42,7 +42,6 @@ extension Node {
     store: (any LockStore)? = nil,
     _ body: @escaping @Sendable (OwnershipLock) async throws -> Void
   ) async throws {
-    try Self.check(drain: drain)
     // Use even distribution: it leaves a ring's only key with the current holder, so the leader is
     // stable.
     let prefix = Self.ring(ofElection: name)

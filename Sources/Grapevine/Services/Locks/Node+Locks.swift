@@ -116,7 +116,6 @@ extension Node {
     store: (any LockStore)? = nil,
     _ body: (LockRing) async throws -> Result
   ) async throws -> Result {
-    try Self.check(drain: drain)
     let rules = try RingRules(
       prefix: prefix,
       fallback: sharder,
@@ -124,7 +123,6 @@ extension Node {
       evenKeys: keys,
       majorityOf: majorityOf
     )
-    try checkCapacity(for: rules)
     return try await LockRing(node: self, rules: rules, drain: drain, store: store).run(body)
   }
 
@@ -139,20 +137,6 @@ extension Node {
 
   /// The maximum number of lock rings that a node can be a member of at a time.
   public static var lockRingLimit: Int { ReservedKeys.ringLimit }
-
-  /// Throws unless one announcement can list all evenly distributed keys.
-  func checkCapacity(for rules: RingRules) throws(NodeError) {
-    let size = runtime.inspectEngine { engine, _ in engine.configuration.valueSizeLimit }
-    let capacity = RingAnnouncement.capacity(in: size)
-    guard max(1, rules.evenKeyCount) <= capacity else {
-      throw NodeError(
-        .invalidChange,
-        value: "\(rules.evenKeyCount) keys",
-        reason: "a member can list \(capacity) keys: at most \(LockRing.listedKeyLimit), and one "
-          + "for every 16 bytes of gossip.valueSizeLimit (\(size))"
-      )
-    }
-  }
 
   static func check(drain: Duration) throws(NodeError) {
     guard drain < .zero else { return }

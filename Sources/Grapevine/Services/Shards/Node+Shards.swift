@@ -51,11 +51,9 @@ extension Node {
   ) async throws {
     try question.validate()
     try handling.validate()
-    try Self.check(drain: drain)
     let shards = (0..<question.shardCount).map(question.shardName)
     var rules = try RingRules(prefix: question.name, sharing: shards, majorityOf: majorityOf)
     rules.loadsKeys = true
-    try checkCapacity(for: rules)
     let ring = try LockRing(node: self, rules: rules, drain: drain, store: store)
     services.withLock { $0.append(ring) }
     defer { services.withLock { $0.remove(ring) } }
