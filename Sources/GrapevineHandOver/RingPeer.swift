@@ -53,7 +53,7 @@ struct SharderAdapter<Peer: RingPeer>: RingSharder {
   var fingerprint: UInt64 { sharder.fingerprint }
 
   mutating func replaceMembers(with members: [WeightedMember]) {
-    // Members of older releases see no zones, and must find the same owners and fingerprint.
+    // All members must find the same owners, so a ring hides zones from the program's sharder.
     sharder.replacePeers(with: members.map { $0.peer(zone: nil) as Peer })
   }
 

@@ -1,9 +1,9 @@
 package import GrapevineCore
 
-/// The requests that wait for a call while each has its key's turn, from the outermost on.
+/// The enclosing requests that hold their key's turn, outermost first.
 ///
 /// A call that comes back to one of those keys must not wait for that turn. The chain travels as
-/// the first field of the call's context, which older releases ignore.
+/// the first field of the call's context.
 package struct CallChain: Sendable, Equatable {
   /// The most requests that a chain remembers; it forgets the outermost first.
   package static let limit: Int = 16

@@ -4,7 +4,8 @@ import GrapevineSimulation
 
 /// Checks each grant in a majority ring against the leases and lost locks of all other processes.
 ///
-/// Two holders need much bad luck. So these checks also fail if a second holder was only possible.
+/// Even a bug rarely produces two holders, so these checks also fail if a second holder was merely
+/// possible.
 struct MajorityChecks {
   /// The locks that workers compete for without a hand-over.
   static let locks: [LockID] = [LockID(rawValue: 1), LockID(rawValue: 2)]

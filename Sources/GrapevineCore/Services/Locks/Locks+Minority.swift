@@ -26,7 +26,7 @@ extension Locks {
     minority.recordLoss(inSlot: slot, isRival: isRival && isInUse, node)
     let hasLostMost = minority.hasLostMost(node)
     if minority.isEndless, hasLostMost || minority.haveLossesDoubled {
-      minority.doubt(now: node.clock)
+      minority.requireRollCall(now: node.clock)
       callRollIfNeeded(&node)
     } else if hasLostMost, rings.contains(where: \.waitsInMinority) {
       callRollIfNeeded(&node)

@@ -19,7 +19,7 @@ extension Locks {
     // A node without other members has no updates to wait for, so it needs no grace period.
     if node.members.count > 1 { beginGrace(&node) }
     // The node may have been cut off meanwhile.
-    if minority.isEndless { minority.doubt(now: node.clock) }
+    if minority.isEndless { minority.requireRollCall(now: node.clock) }
     dropHeldLocks(.paused, &node)
   }
 

@@ -134,7 +134,7 @@ extension Locks {
     confirmation.incarnation = incarnation + 1
     guard !Mutation.lockDropsOnReport.isEnabled else { return dropHeldLocks(.contested, &node) }
     grace.listeningSince = node.clock
-    minority.doubt(now: node.clock)
+    minority.requireRollCall(now: node.clock)
     if minority.isEndless { callRollIfNeeded(&node) }
     if !claims.isEmpty { confirm(with: node.livePeers, &node) }
   }

@@ -25,7 +25,7 @@ package struct MinorityWait: Sendable {
     /// When missing answers mean a minority, or nil once they have.
     var overdueAt: Instant?
     /// Whether half of the members are too few, because one of them is new.
-    var needsMost: Bool = false
+    var needsStrictMajority: Bool = false
   }
 
   /// The maximum number of lost members that a node remembers.
@@ -45,7 +45,7 @@ package struct MinorityWait: Sendable {
   /// The time before which losses no longer count as members.
   private var countsFrom: Instant = .zero
   /// The time until which a claim needs a successful roll call.
-  private var doubtEndsAt: Instant = .zero
+  private var rollCallNeededUntil: Instant = .zero
   private var rollCall: RollCall?
   /// The time until which claims wait for the remaining rivals behind a healing partition.
   private var reunionEndsAt: Instant?
@@ -67,10 +67,10 @@ package struct MinorityWait: Sendable {
   var isCalling: Bool { rollCall != nil }
   var permitsClaims: Bool { rollCall == nil && lastPings == nil && reunionEndsAt == nil }
   /// The end of the wait, or zero unless the node knows that it is in a minority.
-  var endsAt: Instant { isCalling && rollCall?.overdueAt == nil ? doubtEndsAt : .zero }
+  var endsAt: Instant { isCalling && rollCall?.overdueAt == nil ? rollCallNeededUntil : .zero }
 
   var nextDue: Instant {
-    let callDueAt = min(rollCall?.overdueAt ?? .never, isCalling ? doubtEndsAt : .never)
+    let callDueAt = min(rollCall?.overdueAt ?? .never, isCalling ? rollCallNeededUntil : .never)
     return min(callDueAt, lastPings?.dueAt ?? .never, reunionEndsAt ?? .never)
   }
 
@@ -78,7 +78,7 @@ package struct MinorityWait: Sendable {
     losses[losses.partitionPoint { $0.time >= countsFrom }...]
   }
 
-  func needsRollCall(now: Instant) -> Bool { rollCall == nil && now < doubtEndsAt }
+  func needsRollCall(now: Instant) -> Bool { rollCall == nil && now < rollCallNeededUntil }
 
   func hasLostMost(_ node: borrowing LocalNode) -> Bool {
     recentLosses.count > node.members.liveCount - visitors(node).count
@@ -103,10 +103,10 @@ package struct MinorityWait: Sendable {
 // MARK: Members
 
 extension MinorityWait {
-  /// Requires a roll call before the next claim.
-  mutating func doubt(now: Instant) {
+  /// Makes the next claim wait for a roll call.
+  mutating func requireRollCall(now: Instant) {
     ageLosses(now: now)
-    if rollCall == nil { doubtEndsAt = now.advanced(by: length) }
+    if rollCall == nil { rollCallNeededUntil = now.advanced(by: length) }
   }
 
   mutating func recordLoss(inSlot slot: Int, isRival: Bool, _ node: borrowing LocalNode) {
@@ -116,7 +116,7 @@ extension MinorityWait {
     if losses.count == Self.lossLimit { losses.removeFirst() }
     losses.append(Loss(member: member, name: name, endpoint: endpoint, time: now, isRival: isRival))
     rollCall?.answers.remove(member)
-    if recentLosses.contains(where: \.isRival) { doubt(now: now) }
+    if recentLosses.contains(where: \.isRival) { requireRollCall(now: now) }
   }
 
   /// Stops counting a member that has exited, left or restarted.
@@ -146,7 +146,7 @@ extension MinorityWait {
       let count = losses.count
       losses.removeAll { $0.name.hasSameBytes(as: name) || $0.endpoint == endpoint }
       // A single new member on this side must not tip the balance.
-      if losses.count == count { rollCall?.needsMost = true }
+      if losses.count == count { rollCall?.needsStrictMajority = true }
     }
   }
 
@@ -165,7 +165,7 @@ extension MinorityWait {
 extension MinorityWait {
   mutating func beginRollCall(presuming answers: [MemberKey], overdueAt: Instant) {
     rollCall = RollCall(answers: Set(answers), overdueAt: overdueAt)
-    if isEndless { doubtEndsAt = .never }
+    if isEndless { rollCallNeededUntil = .never }
   }
 
   mutating func recordAnswer(from member: MemberKey) { rollCall?.answers.insert(member) }
@@ -177,12 +177,12 @@ extension MinorityWait {
     let visitors = visitors(node)
     let answers = call.answers.count + 1 - visitors.count(where: call.answers.contains)
     let members = node.members.liveCount - visitors.count + recentLosses.count
-    if 2 * answers >= members + (call.needsMost ? 1 : 0) {
-      (rollCall, doubtEndsAt) = (nil, .zero)
+    if 2 * answers >= members + (call.needsStrictMajority ? 1 : 0) {
+      (rollCall, rollCallNeededUntil) = (nil, .zero)
       if answers > 1 { lastPings = (Self.lastPingCount, now.advanced(by: .nanoseconds(1))) }
       return call.overdueAt == nil ? .regainedContact : nil
     }
-    if now >= doubtEndsAt {
+    if now >= rollCallNeededUntil {
       (rollCall, countsFrom, formerMemberCount) = (nil, now, members)
       return .timedOut
     }
