@@ -118,8 +118,7 @@ extension Node {
   ///
   /// White space around the name is ignored, here and in all methods that take a member's name.
   public func member(named name: String) -> Member? {
-    runtime.inspectEngine { engine, now in engine.member(named: name, now: now) }
-      ?? name.retryTrimmed { member(named: $0) }
+    runtime.inspectEngine { engine, now in engine.member(named: name.trimmed, now: now) }
   }
 
   /// The value of a member's key; nil if the member or the key is unknown, or the key was deleted.
@@ -136,8 +135,7 @@ extension Node {
   /// The entry of a member's key, with its version; nil if the member or the key is unknown, or the
   /// key was deleted.
   public func entry(of key: String, member name: String) -> Entry? {
-    runtime.inspectEngine { engine, _ in engine.entry(key, of: name) }
-      ?? name.retryTrimmed { entry(of: key, member: $0) }
+    runtime.inspectEngine { engine, _ in engine.entry(key, of: name.trimmed) }
   }
 
   /// The version of a member's state that this node holds; nil if it doesn't know the member.
@@ -145,8 +143,7 @@ extension Node {
   /// A write on that member returns a version. The write has reached this node once the result of
   /// this method is at least that version.
   public func stateVersion(ofMember name: String) -> Version? {
-    runtime.inspectEngine { engine, _ in engine.version(of: name) }
-      ?? name.retryTrimmed { stateVersion(ofMember: $0) }
+    runtime.inspectEngine { engine, _ in engine.version(of: name.trimmed) }
   }
 
   /// The number of members that the node knows, itself included.
@@ -159,16 +156,4 @@ extension Node {
   ///
   /// Nodes with the same fingerprint hold the same state.
   public var fingerprint: UInt64 { runtime.inspectEngine { engine, _ in engine.fingerprint } }
-}
-
-extension String {
-  /// Retries a lookup with this name trimmed; returns nil if there is no white space to trim.
-  ///
-  /// A node trims its own name. A program may read the same name from a file, with a trailing
-  /// newline, and must still find the member. Callers try the untrimmed name first, because older
-  /// releases don't trim.
-  fileprivate func retryTrimmed<Found>(_ find: (String) -> Found?) -> Found? {
-    let name = trimmed
-    return name.hasSameBytes(as: self) ? nil : find(name)
-  }
 }

@@ -26,8 +26,7 @@ extension Node {
     try hub.checkActive(self.name)
     let event = try await hub.requests.awaitResult(from: runtime) {
       (engine, now) throws(NodeError) in
-      // Try the untrimmed name first, as `member(named:)` does: older nodes don't trim their names.
-      let memberName = engine.version(of: name) == nil ? name.trimmed : name
+      let memberName: String = name.trimmed
       guard engine.version(of: memberName) != nil, !memberName.hasSameBytes(as: engine.localID.name)
       else {
         throw .unknownMember(name)
