@@ -86,10 +86,8 @@ extension OutboundTunnel {
   }
 
   /// Returns the deadline for confirming the pending check, or `never` if no check is pending.
-  ///
-  /// The first check has no deadline either, because old releases don't confirm checks.
   func confirmationDeadline(_ limits: TunnelLimits) -> Instant {
-    1..<max(1, checks.count) ~= checks.confirmedCount ? checks.sentAt + limits.checkTimeout : .never
+    checks.confirmedCount < checks.count ? checks.sentAt + limits.checkTimeout : .never
   }
 
   /// Marks the tunnel as open, and moves the queued packets to the connection.

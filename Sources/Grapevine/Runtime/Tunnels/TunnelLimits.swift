@@ -22,7 +22,7 @@ package struct TunnelLimits: Sendable {
   package var openTimeout = Duration.seconds(3)
   /// The minimum time between two keep-alive checks of a tunnel that is in use.
   package var checkInterval = Duration.seconds(2)
-  /// How long the peer has to confirm a keep-alive check; a tunnel's first check has no timeout.
+  /// How long the peer has to confirm a keep-alive check.
   package var checkTimeout = Duration.seconds(4)
   /// The timeout for an inbound connection to identify itself.
   package var preambleTimeout = Duration.seconds(5)

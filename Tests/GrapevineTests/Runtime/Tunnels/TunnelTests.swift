@@ -202,11 +202,12 @@ import Testing
     try await eventually("b hears all") { nodes[1].text(of: "last", member: "a") == "word" }
   }
 
-  @Test func `A tunnel that stops confirming checks is replaced`() async throws {
+  @Test(arguments: [0, 1])
+  func `A tunnel that stops confirming checks is replaced`(confirmedCount: Int) async throws {
     let node = try makeNode("node") {
       $0.transport = .streams
       $0.tunnelLimits.checkInterval = .milliseconds(1)
-      $0.tunnelLimits.checkTimeout = .milliseconds(50)
+      $0.tunnelLimits.checkTimeout = .milliseconds(500)
       $0.tunnelLimits.stallLimit = .seconds(3_600)
     }
     let listener = try StreamListener(bind: Endpoint(ipv4: 0x7F00_0001, port: 0))
@@ -216,7 +217,8 @@ import Testing
     var (connections, said): ([StreamConnection], [UInt8]) = ([], [])
     let greeting = TunnelFormat.preamble(of: node.address)
     let check = TunnelFormat.frame([TunnelFormat.check].span)
-    var answers = [(greeting, TunnelFormat.acceptance), (check, [TunnelFormat.confirmation])]
+    var answers = [(greeting, TunnelFormat.acceptance)]
+    answers += repeatElement((check, [TunnelFormat.confirmation]), count: confirmedCount)
     try await eventually("the node connects again") {
       asker.send([Forger("asker").digest(Forger.entries())])
       if let accepted = try listener.accept() { connections.append(accepted.connection) }
