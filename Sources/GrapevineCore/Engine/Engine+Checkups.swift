@@ -27,7 +27,6 @@ extension Engine {
         return Diagnosis.Entry(
           member: member,
           report: member.isDown ? nil : answer?.report,
-          isOld: answer?.isOld == true,
           hasExited: node.members[slot].hasExited
         )
       },

@@ -3,12 +3,7 @@ struct Checkup: Sendable {
   /// What one member has sent so far.
   struct Answer: Sendable {
     fileprivate var pages: [ReportPage] = []
-    fileprivate var hasReplied: Bool = false
-    fileprivate var ackCount: Int = 0
     fileprivate(set) var report: MemberReport?
-
-    /// Whether the member answers pings, but not the requests that go with them.
-    var isOld: Bool { !hasReplied && ackCount >= Checkup.oldAckCount }
 
     fileprivate var missingPages: [UInt8] {
       (0..<(pages.first?.count ?? 1)).filter { index in !pages.contains { $0.index == index } }
@@ -22,15 +17,13 @@ struct Checkup: Sendable {
   private let deadline: Instant
   private var awaited: [MemberKey]
   private var cursor: Int = 0
-  private var isFirstPass: Bool = true
 
   static var timeLimit: TimeAmount { .seconds(4) }
   /// The pause between two passes over the awaited members.
   private static var pause: TimeAmount { .milliseconds(150) }
-  private static var oldAckCount: Int { 12 }
 
   init(_ node: inout LocalNode) {
-    (number, nextDue) = (node.expectAck(for: .checkup), node.clock)
+    (number, nextDue) = (node.nextSequence(), node.clock)
     awaited = [node.key] + node.livePeers
     let passTime = awaited.count / InquiryBatch.memberLimit * InquiryBatch.pause
     deadline = node.clock.advanced(by: Self.timeLimit + 2 * passTime)
@@ -43,18 +36,17 @@ struct Checkup: Sendable {
   mutating func advance(_ reporter: inout Reporter, _ node: inout LocalNode) -> [InquiryBatch] {
     if cursor == 0 {
       awaited.removeAll { [answers] key in
-        answers[key].map { $0.report != nil || $0.isOld } == true || !node.members.isLive(key)
+        answers[key]?.report != nil || !node.members.isLive(key)
       }
     }
     guard !awaited.isEmpty, node.clock < deadline else {
-      end(&node)
+      end()
       return []
     }
     var requests: [InquiryBatch] = []
     for key in awaited[cursor...].prefix(InquiryBatch.memberLimit) {
       cursor += 1
-      guard let slot = node.members.slot(of: key), let answer = answers[key] else { continue }
-      if !isFirstPass, !answer.hasReplied { node.ping(slot, number) }
+      guard node.members.contains(key), let answer = answers[key] else { continue }
       for page in answer.missingPages {
         if key == node.key {
           record(reporter.page(page, for: number, &node), from: key)
@@ -63,22 +55,16 @@ struct Checkup: Sendable {
         }
       }
     }
-    if cursor == awaited.count { (cursor, isFirstPass) = (0, false) }
+    if cursor == awaited.count { cursor = 0 }
     nextDue = node.clock.advanced(by: cursor == 0 ? Self.pause : InquiryBatch.pause)
     return requests
   }
 
-  mutating func end(_ node: inout LocalNode) {
-    node.acks.remove(number)
-    nextDue = .never
-  }
-
-  mutating func recordAck(from peer: MemberKey) { answers[peer]?.ackCount += 1 }
+  mutating func end() { nextDue = .never }
 
   mutating func record(_ page: ReportPage, from peer: MemberKey) {
     guard !isComplete, var answer = answers[peer], answer.report == nil else { return }
     defer { answers[peer] = answer }
-    answer.hasReplied = true
     guard page.index < page.count else { return }
     answer.pages.removeAll {
       $0.edition != page.edition || $0.count != page.count || $0.index == page.index

@@ -30,7 +30,7 @@ struct Checkups: Sendable {
 
   mutating func finish(_ node: inout LocalNode) {
     reporter.test.take()?.end(&node)
-    if !runs.isEmpty { runs[0].end(&node) }
+    if !runs.isEmpty { runs[0].end() }
     schedule()
   }
 
@@ -73,7 +73,6 @@ struct Checkups: Sendable {
   }
 
   mutating func handleAck(_ ack: Ping) {
-    guard ack.sequence != runningNumber else { return runs[0].recordAck(from: ack.target) }
     reporter.test?.update(pathTo: ack.target) { $0.ackCount += 1 }
   }
 

@@ -60,8 +60,7 @@ extension Diagnosis {
     return usable.flatMap { source in
       (entries[source].report?.paths ?? []).compactMap { path in
         guard let target = indices[path.peer], path.pingCount > 0 else { return nil }
-        // Older releases don't answer the full packets.
-        let faults = path.faults.filter { $0 != .mtu || entries[target].report != nil }
+        let faults = path.faults
         // A path within a host passes no firewall, so it clears no member.
         if hasSeveralHosts, hosts[source] == hosts[target], faults.isEmpty { return nil }
         return Link(source: source, target: target, path: path, faults: faults)

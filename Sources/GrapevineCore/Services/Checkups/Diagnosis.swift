@@ -4,8 +4,6 @@ package struct Diagnosis: Sendable {
   package struct Entry: Sendable {
     package let member: Member
     package let report: MemberReport?
-    /// Whether the member's release has no checkups.
-    package let isOld: Bool
     /// Whether the asking node has seen the member's process end.
     let hasExited: Bool
   }
@@ -43,7 +41,7 @@ package struct Diagnosis: Sendable {
     let hasOddKeys = findings.contains { $0.problem.kind == .encryption }
     findings += reportedFindings(hasOddKeys: hasOddKeys)
     removeSymptoms()
-    if entries.allSatisfy({ $0.member.isSelf || $0.report == nil && !$0.isOld }) {
+    if entries.allSatisfy({ $0.member.isSelf || $0.report == nil }) {
       blameIsolation(hasSeeds: hasSeeds)
     }
     mergeEqualFindings()
@@ -100,8 +98,6 @@ package struct Diagnosis: Sendable {
       let problem =
         if entry.member.isDown {
           Problem(.down, cause: "the member is down")
-        } else if entry.isOld {
-          Problem(.old, cause: "the member runs a release before 0.6.0, which can't answer")
         } else {
           Problem(.silent, cause: "the member counts as live, but didn't answer")
         }
@@ -123,7 +119,7 @@ package struct Diagnosis: Sendable {
           return nil
         }
         // A member that has answered isn't refused now, but its problem may not have lapsed yet.
-        let names = suspects.filter { $0.report == nil && !$0.isOld || problem.kind == .dial }
+        let names = suspects.filter { $0.report == nil || problem.kind == .dial }
         let name = names.count == 1 ? names[0].member.name : problem.subject
         let isOther =
           names.isEmpty && !suspects.isEmpty && problem.subject != suspects[0].member.name

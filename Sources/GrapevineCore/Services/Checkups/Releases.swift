@@ -8,7 +8,7 @@ struct Releases: Sendable {
 
   private var entries: [MemberKey: Entry] = [:]
 
-  /// How often a member is asked; releases before 0.6.0 never answer.
+  /// How often a member that doesn't answer is asked.
   private static var requestLimit: Int { 3 }
   private static var batchLimit: Int { 256 }
   private static var timeout: TimeAmount { .milliseconds(400) }
