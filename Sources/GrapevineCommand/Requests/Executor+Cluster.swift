@@ -10,7 +10,7 @@ extension Executor {
     try node.broadcast(topic, payload)
     let isDelivered = await node.waitForDelivery(atMost: timeout)
     try Task.checkCancellation()
-    let laggards: [MemberID] = node.laggards(on: topic).map(\.id)
+    let laggards: [MemberID] = node.laggards(on: topic)
     guard isDelivered, laggards.isEmpty else {
       let names = laggards.map { ByteText.word($0.name) }.sorted()
       let subject = names.isEmpty ? "some members" : names.joined(separator: ", ")

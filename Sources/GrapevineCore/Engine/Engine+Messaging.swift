@@ -74,8 +74,8 @@ extension Engine {
     node.isSuperseded || messaging.isDelivered(&node)
   }
 
-  /// Returns the live members that lack broadcasts, and for how long each has never replied.
-  package mutating func laggards(on topic: String) -> [(id: MemberID, silence: TimeAmount)] {
+  /// Returns the live members that lack broadcasts.
+  package mutating func laggards(on topic: String) -> [MemberID] {
     messaging.laggards(on: topic, &node)
   }
 }

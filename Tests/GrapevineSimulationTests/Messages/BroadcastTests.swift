@@ -4,7 +4,7 @@ import GrapevineSimulation
 import Testing
 
 @Suite(.computing) struct BroadcastTests {
-  @Test func `A member that has replied on one topic isn't taken for an old release`() throws {
+  @Test func `A sender that resumes after a long pause soon repairs a lost broadcast`() throws {
     let cluster = try MessageCluster(2) { $0.memberExpiry = .seconds(600) }
     try cluster.broadcast(["first"], on: "other")
     try cluster.run(for: .seconds(1))

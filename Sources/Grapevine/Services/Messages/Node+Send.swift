@@ -103,8 +103,8 @@ extension Node {
     await Departure(node: self, drain: .zero).waitForDelivery(atMost: limit)
   }
 
-  /// Returns the live members that lack broadcasts, and for how long each has never replied.
-  package func laggards(on topic: String) -> [(id: MemberID, silence: TimeAmount)] {
+  /// Returns the live members that lack broadcasts.
+  package func laggards(on topic: String) -> [MemberID] {
     runtime.withEngine { engine, _ in engine.laggards(on: topic) }
   }
 }

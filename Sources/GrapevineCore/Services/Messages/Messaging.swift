@@ -37,8 +37,7 @@ struct Messaging: Sendable {
     return isDone
   }
 
-  func laggards(on topic: String, _ node: inout LocalNode) -> [(id: MemberID, silence: TimeAmount)]
-  {
+  func laggards(on topic: String, _ node: inout LocalNode) -> [MemberID] {
     outgoing.broadcastChannel(on: topic)?.laggards(&node) ?? []
   }
 

@@ -27,9 +27,8 @@ struct Audience {
     acknowledged = sent
     let live = recipients.indices.filter { recipients[$0].isLive }
     var awaited = live.filter { !recipients[$0].isStalled(pollInterval: pollInterval, at: now) }
-    // If every recipient is stalled, the problem is local, so keep waiting for them. Skip only
-    // recipients that never replied, since they may not support messages.
-    if awaited.isEmpty { awaited = live.filter { recipients[$0].offset != nil } }
+    // If every recipient is stalled, the problem is local, so keep waiting for them.
+    if awaited.isEmpty { awaited = live }
     func lead(of indices: [Int]) -> UInt64 {
       var positions = indices.map { recipients[$0].position }
       if positions.contains(where: { $0 + window / 2 < sent }) { positions.sort() }

@@ -249,7 +249,7 @@ extension IncomingChannel {
     guard channel.header.isBroadcast, hasDelivered, idleTime < Self.idleLifetime,
       !node.members.isLive(sender)
     else { return standIn = nil }
-    // Members that joined late or don't support messages relay nothing, so serve more successors.
+    // Members that joined late or are silent relay nothing, so serve more successors.
     let silentCount = standIn?.recipients.count {
       $0.offset == nil && $0.stallDuration(at: node.clock) > node.responseTimeout
     }

@@ -219,11 +219,10 @@ extension OutgoingChannel {
       && !transmitter.recipients.contains { $0.lacks(end) && isAwaited($0, &node) }
   }
 
-  /// Returns the live members that lack messages, and for how long each has never replied.
-  func laggards(_ node: inout LocalNode) -> [(id: MemberID, silence: TimeAmount)] {
+  /// Returns the live members that lack messages.
+  func laggards(_ node: inout LocalNode) -> [MemberID] {
     transmitter.recipients.filter { $0.lacks(channel.log.end.offset) }.compactMap { recipient in
-      let silence = recipient.offset == nil ? recipient.stallDuration(at: node.clock) : .zero
-      return node.members.slot(of: recipient.key).map { (node.members.id(inSlot: $0), silence) }
+      node.members.slot(of: recipient.key).map { node.members.id(inSlot: $0) }
     }
   }
 
@@ -267,13 +266,9 @@ extension OutgoingChannel {
   }
 
   /// Returns whether messages must be retained for a live recipient.
-  ///
-  /// The sender gives up sooner on a recipient that has never acknowledged a broadcast, since that
-  /// recipient may run a release without message support.
   private func isAwaited(_ recipient: Recipient, _ node: inout LocalNode) -> Bool {
     let retention = TimeAmount(node.configuration.messages.retention)
-    let limit = recipient.offset == nil ? min(retention, .seconds(5)) : retention
-    return target != .everyone || recipient.stallDuration(at: node.clock) < limit
+    return target != .everyone || recipient.stallDuration(at: node.clock) < retention
   }
 }
 

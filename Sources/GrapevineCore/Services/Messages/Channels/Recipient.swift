@@ -8,7 +8,7 @@ struct Recipient: Sendable {
   private(set) var isLive = true
   /// The offset up to which the member has acknowledged all bytes.
   ///
-  /// The offset is nil until the member replies. A release without message support never replies.
+  /// The offset is nil until the member replies.
   private(set) var offset: UInt64?
   private(set) var nextPollAt = Instant.zero
   /// Whether a poll is waiting for capacity on the member's path.
@@ -104,11 +104,7 @@ extension Recipient {
       return courier.send(record, to: Courier.Peer(key: key, route: .stream), &node)
     }
     let (stall, roundTrip) = (stallDuration(at: now), courier.paths[key].delay.average ?? .zero)
-    // A member that still hasn't replied at all probably runs a release without message support.
-    let isUnsupported =
-      offset == nil && !courier.paths[key].hasReplied && stalledAt < node.retentionStart
-    let backOff = isUnsupported ? stall / 2 : min(stall / 16, Self.maximumBackOff)
-    nextPollAt = now.advanced(by: max(backOff, 2 * roundTrip))
+    nextPollAt = now.advanced(by: max(min(stall / 16, Self.maximumBackOff), 2 * roundTrip))
     courier.poll(key, with: record, clock: clock, &node)
   }
 

@@ -8,8 +8,6 @@ struct Path: Sendable {
 
   var window = CongestionWindow()
   var delay = PathDelay()
-  /// Whether the member has replied in any channel, which proves that it supports messages.
-  private(set) var hasReplied: Bool = false
   /// The time of the first poll since the last reply.
   private var silentSince = Instant.never
   /// The number of poll rounds since the last reply.
@@ -62,5 +60,5 @@ struct Path: Sendable {
     return roundCount - 1
   }
 
-  mutating func recordReply() { (hasReplied, silentSince, roundCount) = (true, .never, 0) }
+  mutating func recordReply() { (silentSince, roundCount) = (.never, 0) }
 }
