@@ -110,7 +110,7 @@ extension HandOver {
     }
     announcer.setAudience(
       clusterSize: snapshot.clusterSize,
-      acceptsChanges: snapshot.acceptsChanges && view.dialect.isExtended
+      acceptsChanges: snapshot.acceptsChanges
     )
     finishInput()
   }
@@ -384,7 +384,7 @@ extension HandOver {
     if intake.loadedAt != nil { header.loadSeconds = intake.longestLoad / .seconds(1) + 1 }
     header.loadChanges = intake.changeCount
     header.isReady =
-      canGrant && !isWithdrawn && (view.dialect.permitsDeclining || announcer.declinedCount == 0)
+      canGrant && !isWithdrawn && (view.listsDeclinedKeys || announcer.declinedCount == 0)
     announcer.header = header
   }
 }

@@ -78,7 +78,8 @@ struct KeyAssignment: Sendable {
   private func shareEvenly(_ directory: RingDirectory) -> [Int?] {
     let (locks, shardKeys) = (evenKeys.locks, evenKeys.shardKeys)
     // With fewer keys than members, a fixed order would always favor the same members.
-    let usesLine = locks.count < weights.count { $0 > 0 } && RingDialect(directory.members).hasLine
+    let usesLine =
+      locks.count < weights.count { $0 > 0 } && directory.members.allSatisfy { $0.place > 0 }
     let owners = EvenShares.owners(keyCount: locks.count, weights: weights) { key, isAccepted in
       directory.holder(of: locks[key]).flatMap { isAccepted($0) ? $0 : nil }
     } firstCandidate: { key, isAccepted in
@@ -99,7 +100,7 @@ struct KeyAssignment: Sendable {
   private static func line(of members: [Int], for lock: LockID, _ directory: RingDirectory) -> [Int]
   {
     var line = members.sorted { directory.members[$0].place < directory.members[$1].place }
-    guard RingDialect(directory.members).prefersNewest else { return line }
+    guard directory.members.allSatisfy({ $0.header?.prefersNewest == true }) else { return line }
     // A rolling update has already replaced the newest member, or replaces it last.
     if let holder = directory.holder(of: lock), directory.members[holder].isLeaving {
       line.reverse()

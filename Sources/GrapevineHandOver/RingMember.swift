@@ -10,7 +10,7 @@ package struct RingMember: Hashable, Sendable {
   let weight: Int?
   package let isLeaving: Bool
   package let isSelf: Bool
-  /// The member's announcement header, or nil if it runs a release without hand-overs.
+  /// The member's announcement header, or nil if its `valueSizeLimit` has no room for one.
   package let header: RingAnnouncement.Header?
 
   init(_ member: Member, header: RingAnnouncement.Header?) {

@@ -19,7 +19,6 @@ package struct RingView: Sendable {
   package private(set) var usesPlacement = false
   /// This node's index, or nil until it appears in the ring.
   private(set) var ownIndex: Int?
-  private(set) var dialect: RingDialect = RingDialect()
   /// Whether every member's announcement lists all of its locks.
   private var allListsAreComplete = true
   /// The members that may own keys, with their effective roles and weights.
@@ -85,7 +84,7 @@ extension RingView {
 
   /// The flags that affect every key, regardless of its owner.
   private var ringWideFlags: [Bool] {
-    [dialect.isExtended, allHavePlacements, allListsAreComplete, hasAvailableParticipant]
+    [allHavePlacements, allListsAreComplete, hasAvailableParticipant]
       + members.map(\.isLeaving)
       + (rules.loadsKeys
         ? isAvailable + members.map { $0.longestLoad > .zero && !$0.failsToLoad } : [])
@@ -96,7 +95,6 @@ extension RingView {
   /// Applies a change of the members or their headers, and returns whether owners were recomputed.
   private mutating func replaceMembers(previous: [RingMember]) -> Bool {
     ownIndex = members.firstIndex(where: \.isSelf)
-    dialect = RingDialect(members)
     allListsAreComplete = members.allSatisfy { $0.header?.isTruncated == false }
     let fingerprints = Set(members.map { $0.header?.rules ?? 0 })
     var needsNewAssignment = !previous.elementsEqual(members) {
@@ -115,8 +113,7 @@ extension RingView {
       rules.usesRoles && allHavePlacements && members.contains { $0.weight != nil && !$0.isLeaving }
     let all = members.map { $0.weighted(hasRoles: hasRoles) }
     isAvailable = members.map { member in
-      (member.header?.isReady == true || !allHavePlacements)
-        && !dialect.isWithdrawn(member)
+      (member.header?.isReady == true || !allHavePlacements) && member.header?.isWithdrawn != true
     }
     hasAvailableParticipant = all.indices.contains {
       isAvailable[$0] && all[$0].state == .participant
@@ -206,6 +203,9 @@ extension RingView {
 extension RingView {
   package var isLeaving: Bool { ownIndex.map { members[$0].isLeaving } ?? false }
 
+  /// Whether this node's announcement has room for the keys that it declines.
+  var listsDeclinedKeys: Bool { ownIndex.map { members[$0].header?.isExtended == true } ?? true }
+
   /// The place at the back of the line; members that start the ring together share the first.
   var lastPlace: UInt64 {
     // In a majority ring, a member that isn't ready may only have lost its lease.
@@ -223,9 +223,9 @@ extension RingView {
   /// Returns whether a held key should be released without further waiting.
   ///
   /// This is the case if there is no designated holder, or if that member is queued for the key. It
-  /// is also the case if that member runs a release that can't announce queued keys.
+  /// is also the case if that member has no room for an announcement.
   func isHandOverDue(_ key: RingKey, to designated: Int?) -> Bool {
-    guard let designated, RingDialect.announcesQueuedKeys(members[designated]) else { return true }
+    guard let designated, members[designated].header != nil else { return true }
     return directory.state(of: key.lock, at: designated) == .queued
   }
 

@@ -22,6 +22,25 @@ struct StandInTests {
     return engine.snapshot(of: scope, now: .zero).members
   }
 
+  @Test(arguments: [true, false])
+  func `only its own short announcement keeps a member from declining keys`(isOwn: Bool) throws {
+    func announcement(isShort: Bool) -> [UInt8] {
+      var header = RingAnnouncement.Header(rules: 0, isReady: true)
+      header.isExtended = !isShort
+      return RingAnnouncement(header, locks: []).encoded(sizeLimit: 1_000)
+    }
+    // The first member counts as this node.
+    let members =
+      try member("a", announcing: announcement(isShort: isOwn))
+      + member("b", announcing: announcement(isShort: !isOwn))
+    var view = RingView(try RingRules(prefix: "ring", sharing: ["key"], majorityOf: nil))
+    _ = view.update(
+      RingSnapshot(members: members, acceptsChanges: true, clusterSize: 2, locksAllowedAt: .zero),
+      now: .zero
+    )
+    #expect(view.listsDeclinedKeys == !isOwn)
+  }
+
   /// The leaving holder may have seen an announcement of the owner that this node has missed.
   @Test func `a key that a leaving holder releases waits an interval for a starting owner`() throws
   {

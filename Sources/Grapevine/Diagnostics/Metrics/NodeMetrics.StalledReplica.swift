@@ -20,7 +20,7 @@ extension ReplicaStall.Reason {
   var fix: String {
     switch self {
     case .packets: "open the port for UDP and TCP, and compare the MTU with `maximumPacketSize`"
-    case .streams: "open the port for TCP, check the MTU, or upgrade the other members"
+    case .streams: "open the port for TCP, and check the MTU"
     case .limit: "give all nodes the same limits on state"
     case .unavailable: "check that this node can reach that member"
     }

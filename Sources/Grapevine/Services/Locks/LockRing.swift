@@ -18,7 +18,6 @@ public final class LockRing: Sendable {
   private let peerPublisher: PeerPublisher
   private let scope: LockScope
   private let terms: RingTerms
-  private let lockGrace: Duration
   /// Whether the ring has a drain period, which limits how long it waits for cancelled work.
   private let hasDrainPeriod: Bool
   /// The longest time that a hand-over of all keys can take, unless work is stuck.
@@ -41,7 +40,6 @@ public final class LockRing: Sendable {
     var terms = RingTerms(name: prefix, drain: drain, majorityOf: rules.majorityOf)
     terms.usesEngine = store == nil
     self.terms = terms
-    lockGrace = settings.lockGrace
     let timing = HandOverTiming(drain: drain, settings)
     handOverLimit = timing.limit(forWorkOf: drain ?? Departure.timeout, loadsKeys: rules.loadsKeys)
     joinedRings = node.joinedRings
@@ -88,9 +86,8 @@ extension LockRing {
   ///
   /// The key may move before a request arrives there. A ``ShardedQuestion`` handles that for you.
   ///
-  /// A member that doesn't announce its locks counts as the holder of every key that it owns. This
-  /// applies to members whose release predates this method, and to members that hold more keys than
-  /// they can announce.
+  /// A member that holds more keys than it can announce counts as the holder of every key that it
+  /// owns.
   public func holder(of key: String) -> Peer? {
     let isHeld = heldLock(of: key) != nil
     let key = RingKey(key, prefix: prefix)
@@ -227,12 +224,11 @@ extension LockRing {
 extension LockRing {
   /// The interval at which a store's `canGrant` is polled.
   ///
-  /// The default store normally needs no polling, since the engine reports when it can grant locks.
+  /// The default store needs no polling, since the engine reports when it can grant locks.
   private static let storePollInterval = Duration.milliseconds(200)
 
   /// Makes the node a member of the ring while `body` runs.
   func run<Result>(_ body: (LockRing) async throws -> Result) async throws -> Result {
-    await waitUntilSafeToJoin()
     guard !hub.isClosed else { throw NodeError.closed(name) }
     // The first announcement needs the members, to find this node's place in their line.
     let members = snapshot()
@@ -277,19 +273,6 @@ extension LockRing {
   /// Waits until this leaving node holds no lock of the ring.
   func waitForHandOver() async {
     await loop.run(atMost: handOverLimit) { _ = try? await self.serve([]) { _ in } }
-  }
-
-  /// Delays joining until the store can grant locks, if any member doesn't support hand-overs.
-  ///
-  /// Such a member immediately releases the keys that a new member owns, even while the new member
-  /// is in its grace period and can't lock them. Those keys would have no holder.
-  private func waitUntilSafeToJoin() async {
-    guard !RingDialect.waitsForOwners(in: snapshot()) else { return }
-    await loop.run(atMost: lockGrace) { [driver, loop] in
-      while !Task.isCancelled, !driver.store.canGrant {
-        await loop.sleep(for: Self.storePollInterval)
-      }
-    }
   }
 
   private func watchMembers() async {

@@ -20,8 +20,8 @@ package struct ListedLock: Hashable, Sendable {
 
 /// The encoded list of locks that a ring member publishes in its ``LockScope`` entry.
 ///
-/// A member that publishes an empty value supports only the default placement, and doesn't take
-/// part in hand-overs.
+/// A member whose `valueSizeLimit` is tight leaves out the extension, or publishes an empty value.
+/// With an empty value, it uses the default placement, and doesn't take part in hand-overs.
 package struct RingAnnouncement: Hashable, Sendable {
   package struct Header: Hashable, Sendable {
     /// A hash of the member's placement, or zero for the default placement.
@@ -32,8 +32,7 @@ package struct RingAnnouncement: Hashable, Sendable {
     package var usesMajority: Bool = false
     /// Whether the member has stopped serving, and accepts no more keys.
     package var isWithdrawn = false
-    /// Whether the value has the extension section, which means that the member supports all
-    /// hand-over rules.
+    /// Whether the value has room for the extension section.
     package var isExtended = true
     /// Whether the member holds more locks than it lists.
     package var isTruncated = false

@@ -54,11 +54,11 @@ struct RingAnnouncementTests {
     }
   }
 
-  @Test func `the first part alone decodes as an older release's format, unless truncated`() {
-    var earlier = announcement([.held, .queued])
-    earlier.header.isExtended = false
-    #expect(RingAnnouncement(Self.firstPart) == earlier)
-    #expect(RingAnnouncement(Self.firstPart + [9]) == earlier)
+  @Test func `the first part alone decodes as a short announcement, unless truncated`() {
+    var short = announcement([.held, .queued])
+    short.header.isExtended = false
+    #expect(RingAnnouncement(Self.firstPart) == short)
+    #expect(RingAnnouncement(Self.firstPart + [9]) == short)
     for size in Self.firstPart.indices {
       #expect(RingAnnouncement(Array(Self.firstPart[..<size])) == nil)
     }
@@ -71,7 +71,7 @@ struct RingAnnouncementTests {
       let read = try #require(RingAnnouncement(value))
       #expect(value.count <= size && read.header.isTruncated == (read.locks.count < count))
       #expect(read.header.isTruncated == (count == size / 8))
-      // Earlier releases read this flag, and only the first part.
+      // This flag counts if the value has no room for the extension.
       #expect((value[0] & 2 != 0) == (count > RingAnnouncement.capacity(in: size)))
     }
     #expect(announcement([.held]).encoded(sizeLimit: 28) == [])

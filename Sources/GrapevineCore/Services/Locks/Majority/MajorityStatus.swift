@@ -12,7 +12,7 @@ package struct MajorityStatus: Sendable, Hashable {
     case tooManyVoters(Int)
     case otherSize(Int, at: MemberID)
     case otherInterval(at: MemberID)
-    /// The member lacks the option, or runs a release without it.
+    /// The member has joined the ring without `majorityOf`.
     case noMajority(at: MemberID)
   }
 
@@ -56,7 +56,7 @@ extension MajorityStatus.Mistake: CustomStringConvertible {
       "raise majorityOf (--majority-of) to at least \(count) on every member, or run fewer members"
     case .otherSize: "give every member the same majorityOf (--majority-of)"
     case .otherInterval: "give every member the same gossip.interval"
-    case .noMajority: "give that member majorityOf (--majority-of); it may need an upgrade first"
+    case .noMajority: "give that member majorityOf (--majority-of)"
     }
   }
 }
