@@ -59,7 +59,6 @@ extension Engine {
     switch reply {
     case .version(let version):
       queries.replication.confirm(by: peer, version: version, sequence: sequence, &node)
-      locks.recordSingleReply(from: peer)
     case .lock(let lock): locks.handle(single: lock, sequence, from: peer, &node)
     case .locks(let batch): locks.handle(batch, sequence, from: peer, &node)
     case .lease(let lease): locks.handle(lease, sequence, from: peer, &node)

@@ -73,7 +73,7 @@ extension Engine {
     }
     return RingSnapshot(
       members: members.sorted { $0.member.id < $1.member.id },
-      acceptsChanges: canStoreChanges(in: scope) && locks.membersAcceptChanges(node),
+      acceptsChanges: canStoreChanges(in: scope),
       clusterSize: node.members.liveCount,
       locksAllowedAt: locks.allowedAt(in: scope.id, now: now),
       isLeaseAtRisk: locks.rings.first { $0.id == scope.id }?.reportedStatus?.isAtRisk == true

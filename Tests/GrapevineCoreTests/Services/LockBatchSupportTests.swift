@@ -1,10 +1,9 @@
 import GrapevineCore
 import Testing
 
-/// Tests lock requests to members that may or may not support batches.
+/// Tests lock requests in batches, and the fallback to single requests.
 struct LockBatchSupportTests {
   private let locks = (1...200).map { LockID(rawValue: $0) }
-  private let scope = LockScope(prefix: "ring")
 
   private func makeStage() -> Stage {
     var configuration = Stage.wide
@@ -12,35 +11,19 @@ struct LockBatchSupportTests {
     return Stage(1, configuration)
   }
 
-  @Test func `a member that supports batches gets many lock requests in a few packets`() throws {
+  @Test func `a member gets many lock requests in a few packets`() throws {
     var stage = makeStage()
     for lock in locks { stage.engine.claimLock(lock, now: stage.now) }
-    let requests = try stage.agree(for: .seconds(2), knowsBatches: true)
+    let requests = try stage.agree(for: .seconds(2))
     #expect(locks.allSatisfy { stage.engine.lockEpoch(of: $0) != nil })
     #expect(requests.count == 4)
   }
 
-  @Test func `a member of an older release gets single requests, and soon no more batches`() throws
-  {
+  @Test func `a member whose batches go unanswered gets single requests`() throws {
     var stage = makeStage()
-    for lock in locks {
-      stage.engine.claimLock(lock, now: stage.now)
-      if lock.rawValue < 10 { try stage.agree(for: .milliseconds(150), knowsBatches: false) }
-    }
-    let requests = try stage.agree(for: .seconds(2), knowsBatches: false)
+    for lock in locks { stage.engine.claimLock(lock, now: stage.now) }
+    try stage.agree(for: .seconds(2), losesBatches: true)
     #expect(locks.allSatisfy { stage.engine.lockEpoch(of: $0) != nil })
-    #expect(requests.allSatisfy { if case .lock = $0 { true } else { false } })
-  }
-
-  @Test(arguments: [true, false])
-  func `a ring announces incremental changes unless a member runs an older release`(isCurrent: Bool)
-    throws
-  {
-    var stage = makeStage()
-    try stage.engine.joinRing(scope, announcing: [], now: stage.now)
-    try stage.agree(for: .seconds(2), knowsBatches: isCurrent)
-    #expect(stage.engine.snapshot(of: scope, now: stage.now).acceptsChanges == isCurrent)
-    #expect(try stage.agree(for: .seconds(10), knowsBatches: isCurrent) == [])
   }
 
   @Test func `a node that is still joining neither grants nor refuses a claim`() throws {
@@ -65,18 +48,16 @@ struct LockBatchSupportTests {
     let packet = FakePeer(id: MemberID(name: "holder", generation: 1)).packet(.request, body)
     stage.engine.receive(packet.span, from: Stage.endpoint(9), now: stage.now)
     for lock in locks.prefix(2) { stage.engine.claimLock(lock, now: stage.now) }
-    try stage.agree(for: .milliseconds(900), knowsBatches: true)
+    try stage.agree(for: .milliseconds(900))
     #expect(locks.prefix(2).filter { stage.engine.lockEpoch(of: $0) != nil } == [locks[1]])
-    try stage.agree(for: .milliseconds(200), knowsBatches: true)
+    try stage.agree(for: .milliseconds(200))
     #expect(stage.engine.lockEpoch(of: locks[0]) != nil)
   }
 
-  @Test func `a holder gives up its lock if a member of an older release has a higher epoch`()
-    throws
-  {
+  @Test func `a holder gives up its lock only when a batch reports a higher epoch`() throws {
     var stage = makeStage()
     stage.engine.claimLock(locks[0], now: stage.now)
-    try stage.agree(for: .seconds(1), knowsBatches: false)
+    try stage.agree(for: .seconds(1), losesBatches: true)
     var body: [UInt8] = []
     Ping(sequence: 1, target: stage.engine.ownKey).writeHeader(to: &body)
     let head = Section.begin(stage.engine.ownKey, in: &body)
@@ -84,11 +65,12 @@ struct LockBatchSupportTests {
     Section.write(.init(status: status, age: 0, endpoint: stage.engine.localEndpoint), to: &body)
     Section.end(head, in: &body)
     stage.send(0, .ping, body)
-    #expect(stage.engine.lockEpoch(of: locks[0]) != nil)
-    try stage.agree(for: .seconds(2), knowsBatches: false) {
-      LockReply(id: $0.id, epoch: $0.epoch + 1, answer: .outbid)
+    for losesBatches in [true, false] {
+      try stage.agree(for: .seconds(2), losesBatches: losesBatches) {
+        LockReply(id: $0.id, epoch: $0.epoch + 1, answer: .outbid)
+      }
+      #expect((stage.engine.lockEpoch(of: locks[0]) != nil) == losesBatches)
     }
-    #expect(stage.engine.lockEpoch(of: locks[0]) == nil)
   }
 }
 
@@ -97,7 +79,7 @@ extension Stage {
   @discardableResult
   fileprivate mutating func agree(
     for duration: Duration,
-    knowsBatches: Bool,
+    losesBatches: Bool = false,
     answer: (LockRequest) -> LockReply = { LockReply(id: $0.id, epoch: $0.epoch, answer: .free) }
   ) throws -> [Inquiry.Request] {
     var requests: [Inquiry.Request] = []
@@ -114,7 +96,7 @@ extension Stage {
         switch request {
         case .lock(let lock): Inquiry.write(.lock(answer(lock)), sequence, to: &body)
         case .version: Inquiry.write(.version(0), sequence, to: &body)
-        case .locks(let batch) where knowsBatches:
+        case .locks(let batch) where !losesBatches:
           let replies = LockBatch(pauseLimit: 1_000, items: batch.items.map(answer))
           Inquiry.write(.locks(replies), sequence, to: &body)
         case .locks, .lease, .echo, .report, .relayed: continue

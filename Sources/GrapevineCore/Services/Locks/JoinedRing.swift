@@ -73,7 +73,7 @@ extension Locks {
   }
 
   mutating func enter(_ scope: LockScope, _ terms: RingTerms, _ node: inout LocalNode) {
-    // A ring needs the members' pause limits, and must know whether they support batches.
+    // A ring needs the members' pause limits.
     for member in hasRings ? [] : node.livePeers { scheduleHandshake(member, &node) }
     let ring = JoinedRing(scope, terms, &node)
     rings.append(ring)

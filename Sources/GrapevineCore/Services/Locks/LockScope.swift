@@ -52,7 +52,7 @@ package struct RingSnapshot: Sendable {
   package let members: [Entries]
   /// Whether this node may announce only its changes instead of its full list.
   ///
-  /// All members must support change lists, and the node must have capacity for another entry.
+  /// The node must have capacity for another entry.
   package let acceptsChanges: Bool
   /// The number of live members of the cluster.
   package let clusterSize: Int

@@ -50,7 +50,6 @@ struct LockSession: Sendable {
 
   var isHandshakeDue: Bool {
     (handshake.isNeeded || handshake.requestsConfirmation) && !round.hasRequest
-      && dialect.answersHandshakes
   }
 
   var hasPacketsToSend: Bool {

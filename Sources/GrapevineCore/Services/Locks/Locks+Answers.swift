@@ -7,7 +7,7 @@ extension Locks {
     _ node: inout LocalNode
   ) -> LockBatch<LockReply> {
     if node.members.contains(peer) {
-      updateSession(with: peer, &node) { session, _ in session.record(batch) }
+      sessions[peer].record(batch)
       if batch.requestsConfirmation, !claims.isEmpty { confirm(with: [peer], &node) }
     }
     // Reply with an empty batch while joining, since a seed node's requests can overtake its reply
@@ -96,7 +96,7 @@ extension Locks {
       sessions[peer].shortenRound(to: node.clock.advanced(by: InquiryBatch.pause))
       nextDue = min(nextDue, sessions[peer].roundEndsAt)
     }
-    updateSession(with: peer, &node) { session, _ in session.record(batch) }
+    sessions[peer].record(batch)
     handle(batch.items, sequence, from: peer, &node)
   }
 

@@ -74,7 +74,6 @@ extension Locks {
 
   /// Schedules an empty batch as a handshake, which is retried until the member replies.
   mutating func scheduleHandshake(_ member: MemberKey, _ node: inout LocalNode) {
-    guard sessions[member].dialect.answersHandshakes else { return }
     sessions.activate(member) { session in
       session.handshake.isNeeded = true
       session.resetBackOff(&node)
@@ -106,7 +105,7 @@ extension Locks {
   }
 
   private mutating func endRound(with member: MemberKey, _ node: inout LocalNode) {
-    let (unanswered, refused) = updateSession(with: member, &node) { $0.endRound(&$1) }
+    let (unanswered, refused) = sessions[member].endRound(&node)
     for (locks, stage) in [(unanswered, PendingReplies.Stage.asked), (refused, .refused)] {
       for id in locks where claims[id]?.pending.move(member, from: stage, to: .unasked) == true {
         sessions[member].unasked.append(id)
@@ -128,7 +127,7 @@ extension Locks {
     _ node: inout LocalNode
   ) {
     let (dialect, handshake) = (sessions[member].dialect, sessions[member].handshake)
-    let needsEmptyBatch = dialect.needsEmptyBatch && !sessions[member].hasSentRequest
+    let needsEmptyBatch = dialect.usesSingleRequests && !sessions[member].hasSentRequest
     let capacity = dialect.requestsPerPacket(atMost: node.lockBatchCapacity)
     var batches: [LockBatch<LockRequest>] = []
     func append(_ items: [LockRequest], cost: Int) {
@@ -144,8 +143,8 @@ extension Locks {
     if batches.isEmpty ? packetBudget > 0 && sessions[member].isHandshakeDue : needsEmptyBatch {
       append([], cost: 2)
     }
-    for request in dialect.requests(for: batches) {
-      outgoing.append(InquiryBatch(request, nextSequence(&node), [member]))
+    for batch in batches {
+      outgoing.append(InquiryBatch(dialect.request(for: batch), nextSequence(&node), [member]))
     }
   }
 
@@ -165,14 +164,13 @@ extension Locks {
     guard !sessions[member].released.isEmpty, let slot = node.members.slot(of: member) else {
       return
     }
-    let dialect = sessions[member].dialect
-    let capacity = dialect.repliesPerPacket(atMost: node.lockBatchCapacity)
+    let capacity = node.lockBatchCapacity
     while packetBudget > 0, let first = sessions[member].released.next() {
       var items = [first]
       while items.count < capacity, let next = sessions[member].released.next() {
         items.append(next)
       }
-      let reply = dialect.reply(for: node.lockBatch(items))
+      let reply = Inquiry.Reply.locks(node.lockBatch(items))
       node.send(reply, 0, to: node.members.endpoint(inSlot: slot))
       packetBudget -= 1 + items.count / 16
     }

@@ -35,13 +35,9 @@ extension Locks {
 
   mutating func callRollIfNeeded(_ node: inout LocalNode) {
     guard minority.needsRollCall(now: node.clock) else { return }
-    let peers = node.livePeers
-    minority.beginRollCall(
-      presuming: peers.filter { !sessions[$0].dialect.answersHandshakes },
-      overdueAt: node.clock.advanced(by: node.lockSilenceLimit)
-    )
+    minority.beginRollCall(overdueAt: node.clock.advanced(by: node.lockSilenceLimit))
     _ = minority.advance(node)
-    for member in peers where minority.isCalling { scheduleHandshake(member, &node) }
+    for member in node.livePeers where minority.isCalling { scheduleHandshake(member, &node) }
     nextDue = min(nextDue, node.clock)
   }
 

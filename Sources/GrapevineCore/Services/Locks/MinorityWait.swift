@@ -21,7 +21,7 @@ package struct MinorityWait: Sendable {
   }
 
   private struct RollCall: Sendable {
-    var answers: Set<MemberKey>
+    var answers: Set<MemberKey> = []
     /// When missing answers mean a minority, or nil once they have.
     var overdueAt: Instant?
     /// Whether half of the members are too few, because one of them is new.
@@ -163,8 +163,8 @@ extension MinorityWait {
 // MARK: Roll calls
 
 extension MinorityWait {
-  mutating func beginRollCall(presuming answers: [MemberKey], overdueAt: Instant) {
-    rollCall = RollCall(answers: Set(answers), overdueAt: overdueAt)
+  mutating func beginRollCall(overdueAt: Instant) {
+    rollCall = RollCall(overdueAt: overdueAt)
     if isEndless { rollCallNeededUntil = .never }
   }
 
