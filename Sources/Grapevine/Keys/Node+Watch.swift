@@ -22,7 +22,7 @@ extension Node {
   /// `onMissed` gets the number of missed events and a snapshot of all members; events resume from
   /// that snapshot.
   @discardableResult
-  public func watch<Payload>(
+  package func watch<Payload>(
     _ kind: EventKind<Payload>,
     _ body: @escaping @Sendable (Payload) -> Void,
     onMissed: @escaping @Sendable (_ count: Int, _ members: [Member]) -> Void = { _, _ in }

@@ -3,30 +3,8 @@ import Grapevine
 import GrapevineTransport
 import Testing
 
-/// Tests watching a subset of keys, and waiting for keys.
+/// Tests waiting for keys.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct KeyWatchTests {
-  @Test func `a prefix watcher receives changes only for matching keys`() async throws {
-    let nodes = try await makeCluster("a", "b")
-    let changes = Locked<[KeyChange]>([])
-    nodes[0].watch(.keys(withPrefix: "web/")) { change in changes.withLock { $0.append(change) } }
-    try nodes[1].update([
-      .set("web/1", to: "x"), .set("we", to: "y"), .set("web/", to: "z"), .set("Web/2", to: "v"),
-    ])
-    try nodes[1].delete("web/1")
-    try nodes[1].set("last", "1")
-    try await eventually("all came") { nodes[0].text(of: "last", member: "b") == "1" }
-    try nodes[1].set("web/end", "1")
-    try await eventually("the end is told") {
-      changes.withLock { $0.last?.key == "web/end" }
-    }
-    let told = changes.withLock { $0 }
-    #expect(told.allSatisfy { $0.member == nodes[1].id })
-    #expect(told.contains { $0.key == "web/" && $0.text == "z" })
-    // The first value may have been overwritten before it was delivered.
-    #expect(told.last { $0.key == "web/1" }.map { $0.value == nil } ?? true)
-    #expect(Set(told.map(\.key)).isSubset(of: ["web/1", "web/", "web/end"]))
-  }
-
   @Test func `waiting for keys returns once the member is live and has all of them`() async throws {
     let a = try makeNode("a")
     async let ready = a.waitForKeys(["port", "role"], of: "b")

@@ -22,7 +22,7 @@ import Testing
 
       let keys = Locked<[String]>([])
       let token = node.watch(.keySet) { _, entry in keys.withLock { $0.append(entry.key) } }
-      let cancelledTwice = node.watch(.keyDeleted) { _ in }
+      let cancelledTwice = node.watch(.keySet) { _ in }
       for _ in 0..<2 { cancelledTwice.cancel() }
       #expect(try await makesEvents(for: "during"))
       try await cluster.until(timeout: testTimeout) { keys.withLock { $0 == ["during"] } }

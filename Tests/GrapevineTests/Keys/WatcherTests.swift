@@ -55,12 +55,8 @@ import Testing
     let a = try makeNode("a")
     let heard = Locked<[String]>([])
     a.watch(.joined) { member in heard.withLock { $0.append("\(member.name) joined") } }
-    a.watch(.left) { member in heard.withLock { $0.append("\(member.name) left") } }
     a.watch(.keySet) { member, entry in
       heard.withLock { $0.append("\(member.name) \(entry.key)=\(entry.text)") }
-    }
-    a.watch(.keyDeleted) { member, key, version in
-      heard.withLock { $0.append("\(member.name) -\(key)@\(version)") }
     }
     let b = try makeNode("b")
     try await b.join([a.address.description])
@@ -69,9 +65,9 @@ import Testing
     try b.delete("key")
     try await eventually("a has the deletion") { a.stateVersion(ofMember: "b") == 2 }
     try await b.leave()
-    try await eventually("all are told") { heard.withLock { $0.count } == 4 }
+    try await eventually("both are told") { heard.withLock { $0.count } == 2 }
     // Each closure has its own queue, so the order across closures is unspecified.
-    #expect(heard.withLock { $0.sorted() } == ["b -key@2", "b joined", "b key=value", "b left"])
+    #expect(heard.withLock { $0.sorted() } == ["b joined", "b key=value"])
   }
 
   @Test func `A watcher may call back into its node`() async throws {

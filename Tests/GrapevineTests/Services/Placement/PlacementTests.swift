@@ -98,9 +98,12 @@ import Testing
       seen.withLock { $0.append((told, ring.peers.map(\.name))) }
       return true
     }
-    nodes[0].watch(.left) { id in
-      seen.withLock { $0.append(([], ring.peers.map(\.name).filter { $0 == id.name })) }
-    }
+    nodes[0].watch(
+      Recorder { notice in
+        guard case .event(.left(let id)) = notice else { return }
+        seen.withLock { $0.append(([], ring.peers.map(\.name).filter { $0 == id.name })) }
+      }
+    )
     try await nodes[1].changeShardState(to: .participant)
     try await eventually("b is told") { seen.withLock { $0.last?.told == ["b"] } }
     try await nodes[0].changeShardState(to: .participant)

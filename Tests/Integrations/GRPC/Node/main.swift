@@ -17,6 +17,11 @@ func emit(_ line: String) {
   try? FileHandle.standardOutput.write(contentsOf: Data("\(line)\n".utf8))
 }
 
+struct Reporter: Watcher {
+  func didGoDown(_ member: MemberID) { emit("down \(member.name)") }
+  func didSet(_ entry: Entry, of member: MemberID) { emit("value \(entry.value.count)") }
+}
+
 /// Follows the instructions on a thread, which runs even while the task pool is blocked.
 func obey(_ node: Node, _ echo: ClusterQuestion<[UInt8], Int>, stop: () -> Void) {
   while let words = readLine()?.components(separatedBy: " ") {
@@ -88,8 +93,7 @@ try await withNode(configuration, leavingOn: [.sigterm, .sigint]) { node in
   )
   let echo = ClusterQuestion<[UInt8], Int>("size")
   _ = try node.answer(echo) { bytes, _ in bytes.count }
-  node.watch(.down) { emit("down \($0.name)") }
-  node.watch(.keySet) { _, entry in emit("value \(entry.value.count)") }
+  node.watch(Reporter())
   Task { try await reloader.run() }
   if settings["leads"] != nil { Task { try await lead(on: node) } }
   let services = [GossipService(node, clientName: "orders.internal", admits: admits)]
