@@ -33,11 +33,6 @@ extension XXH64.Stream {
     for byte in bytes { append(byte) }
   }
 
-  /// Resets the stream to empty input, keeping the seed.
-  public mutating func reset() {
-    self = XXH64.Stream(seed: seed)
-  }
-
   private mutating func finishStripe() {
     for index in 0..<4 {
       lanes[index] = XXH64.round(lanes[index], words[index])

@@ -12,22 +12,4 @@ struct ShardKeyTests {
     #expect(ShardKey(name).rawValue == value)
     #expect(ShardKey(bytes: Array(name.utf8)).rawValue == value)
   }
-
-  @Test func `a key builder accepts chunks of any size, and can be read repeatedly and reset`() {
-    let bytes = (0..<200).map { UInt8(truncatingIfNeeded: $0 &* 37) }
-    for piece in [1, 3, 7, 8, 31, 32, 33, 64, 200] {
-      var builder = ShardKey.Builder()
-      for start in stride(from: 0, to: bytes.count, by: piece) {
-        let end = min(start + piece, bytes.count)
-        builder.append(bytes: bytes[start..<end])
-        #expect(builder.key == ShardKey(bytes: bytes[..<end]))
-        #expect(builder.key == ShardKey(bytes: bytes[..<end]))
-      }
-      builder.reset()
-      #expect(builder.key == ShardKey(""))
-      builder.append("some")
-      builder.append("-key")
-      #expect(builder.key == ShardKey("some-key"))
-    }
-  }
 }

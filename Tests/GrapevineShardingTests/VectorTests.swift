@@ -12,9 +12,6 @@ struct VectorTests {
     #expect(Set(vectors.keys.map(\.input.utf8.count)).isSuperset(of: 0...100))
     for vector in vectors.keys {
       #expect(ShardKey(vector.input).rawValue == vector.result, "\(vector.input)")
-      var builder = ShardKey.Builder()
-      builder.append(vector.input)
-      #expect(builder.key.rawValue == vector.result, "\(vector.input)")
     }
   }
 

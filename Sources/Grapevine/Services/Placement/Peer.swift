@@ -45,44 +45,6 @@ extension Peer: CustomStringConvertible {
   public var description: String { name }
 }
 
-extension Peer: Codable {
-  private enum CodingKeys: String, CodingKey {
-    case name
-    case generation
-    case address = "addr"
-    case isSelf
-    case state
-    case weight
-    case zone
-  }
-
-  /// Decodes the format of ``encode(to:)``; `generation`, `weight` and `zone` are optional.
-  public init(from decoder: any Decoder) throws {
-    let container = try decoder.container(keyedBy: CodingKeys.self)
-    id = MemberID(
-      name: try container.decode(String.self, forKey: .name),
-      generation: try container.decodeIfPresent(UInt64.self, forKey: .generation) ?? 0
-    )
-    address = try container.decode(Endpoint.self, forKey: .address)
-    isSelf = try container.decode(Bool.self, forKey: .isSelf)
-    state = try container.decode(PeerState.self, forKey: .state)
-    weight = try container.decodeIfPresent(Int.self, forKey: .weight) ?? 100
-    zone = try container.decodeIfPresent(String.self, forKey: .zone)
-  }
-
-  /// Writes the fields `name`, `generation`, `addr`, `isSelf`, `state`, `weight` and any `zone`.
-  public func encode(to encoder: any Encoder) throws {
-    var container = encoder.container(keyedBy: CodingKeys.self)
-    try container.encode(name, forKey: .name)
-    try container.encode(id.generation, forKey: .generation)
-    try container.encode(address, forKey: .address)
-    try container.encode(isSelf, forKey: .isSelf)
-    try container.encode(state, forKey: .state)
-    try container.encode(weight, forKey: .weight)
-    try container.encodeIfPresent(zone, forKey: .zone)
-  }
-}
-
 extension Member {
   /// The member's role in placement.
   ///

@@ -89,11 +89,6 @@ public final class PeerSharder<Algorithm: Sharder>: Sendable where Algorithm.Pee
     )
   }
 
-  /// Whether this node owns `key`; false if no member owns keys.
-  public func isOwnedBySelf(_ key: ShardKey, for operation: ShardOperation) -> Bool {
-    (try? owner(of: key, for: operation))?.isSelf == true
-  }
-
   /// A hash of everything that placement depends on.
   ///
   /// Nodes with the same fingerprint place every key on the same peers. It doesn't cover zones.

@@ -20,7 +20,7 @@ import Testing
     }
     try await node.changeShardState(to: .participant)
     let owners = try ring.owners(of: ShardKey("some-key"), count: 1, for: .readWrite)
-    #expect(owners.map(\.name) == ["first-node"] && ring.isOwnedBySelf(ShardKey("k"), for: .read))
+    #expect(owners.map(\.name) == ["first-node"] && owners[0].isSelf)
   }
 
   @Test func `The shard state only advances from viewer to participant to terminating`()
