@@ -15,20 +15,21 @@ import Testing
       try await eventually("all know the role") {
         nodes.allSatisfy { $0.text(of: "role", member: "node-1") == "web" }
       }
-      #expect(cluster.network.counters.delivered > 0)
-      #expect(cluster.network.counters.cutOff == 0)
+      #expect(cluster.network.counts.delivered > 0)
+      #expect(cluster.network.counts.cutOff == 0)
     }
   }
 
-  @Test(arguments: [("127.0.0.1:0", "200"), ("10.9.9.9:0", "403")])
+  @Test(arguments: [("127.0.0.1", "200"), ("10.9.9.9", "403")])
   func `a local status page answers only loopback clients`(source: String, code: String)
     async throws
   {
     try await withTestCluster(size: 1) {
       $0.statusPage = .local
     } _: { cluster in
-      let address = cluster.nodes[0].address.description
-      let connection = try await cluster.network.dial(address, from: source)
+      let client = try #require(Endpoint(address: source, port: 0))
+      let end = cluster.network.connect(to: cluster.nodes[0].address, from: client)
+      let connection = MemoryConnection(end)
       try await connection.write(Array("GET /status HTTP/1.1\nHost: localhost\n\n".utf8))
       #expect(try await connection.read(atMost: 12) == Array("HTTP/1.1 \(code)".utf8))
     }
@@ -42,14 +43,10 @@ import Testing
       try await eventually("all call it down") {
         cluster.nodes.allSatisfy { $0.member(named: "node-8")?.isDown == true }
       }
-      let error = await #expect(throws: MemoryNetworkError.self) {
-        _ = try await cluster.network.dial(address)
-      }
-      #expect(error?.code == .refused)
       let failure = await #expect(throws: NodeError.self) { try await first.join([address]) }
       #expect(failure?.failures.map(\.reason) == [.notJoined(.refused)])
       // Members still send datagrams to that address for a while, and no socket receives them.
-      #expect(cluster.network.counters.unclaimed > 0)
+      #expect(cluster.network.counts.unclaimed > 0)
       let next = try makeNode("node-8", on: cluster.network) { $0.bind = address }
       defer { next.close() }
       #expect(next.address == last.address)
@@ -72,11 +69,13 @@ import Testing
   @Test func `both sides detect a partition, and converge after it heals`() async throws {
     try await withTestCluster(size: 8) { cluster in
       let nodes = cluster.nodes
-      let cut = try cluster.network.cut(nodes[..<4].map(\.address.description))
+      let cut = cluster.network.cut(
+        MemoryCut(near: Set(nodes[..<4].map(\.address)), far: nil, isOneWay: false)
+      )
       try await eventually("each side sees itself alone") {
         nodes.allSatisfy { $0.liveMemberCount == 4 }
       }
-      #expect(cluster.network.counters.cutOff > 0)
+      #expect(cluster.network.counts.cutOff > 0)
       try nodes[0].set("side", "left")
       try await eventually("its own side knows") {
         nodes[3].text(of: "side", member: "node-1") == "left"
@@ -92,10 +91,11 @@ import Testing
   @Test func `updates bypass a one-way cut between two nodes`() async throws {
     try await withTestCluster(size: 3) { cluster in
       let (first, second) = (cluster.nodes[0], cluster.nodes[1])
-      let addresses = (first.address.description, second.address.description)
-      try cluster.network.cut([addresses.0], from: [addresses.1], .oneWay)
-      let cutOff = cluster.network.counters.cutOff
-      try await eventually("something is lost") { cluster.network.counters.cutOff > cutOff + 10 }
+      _ = cluster.network.cut(
+        MemoryCut(near: [first.address], far: [second.address], isOneWay: true)
+      )
+      let cutOff = cluster.network.counts.cutOff
+      try await eventually("something is lost") { cluster.network.counts.cutOff > cutOff + 10 }
       // The third node relays between the two, so no member stays down.
       try first.set("said", "around")
       try await eventually("it gets there") {
@@ -121,11 +121,13 @@ import Testing
     try await withTestCluster(size: 4) {
       $0.transport = .streams
     } _: { cluster in
-      let cut = try cluster.network.cut([cluster.nodes[3].address.description])
+      let cut = cluster.network.cut(
+        MemoryCut(near: [cluster.nodes[3].address], far: nil, isOneWay: false)
+      )
       try await eventually("one is cut off") { cluster.nodes[0].liveMemberCount == 3 }
       cluster.network.heal(cut)
       try await eventually("all know all again") { cluster.isWhole }
-      let counters = cluster.network.counters
+      let counters = cluster.network.counts
       #expect(counters.delivered + counters.cutOff + counters.unclaimed == 0)
     }
   }
@@ -147,7 +149,7 @@ import Testing
 
   @Test(.slow) func `64 nodes on one event loop form a cluster`() async throws {
     let loop = try Node.Loop()
-    let network = MemoryNetwork()
+    let network = MemorySwitch()
     let nodes = try (0..<64).map { index in
       try makeNode("node-\(index)", on: network) {
         $0.loop = loop
@@ -162,7 +164,7 @@ import Testing
   @Test func `an in-memory node opens no real sockets`() async throws {
     // Other tests open sockets too, but real ones for these nodes would add 16 in each attempt.
     try await eventually("eight nodes add no socket") {
-      let (network, before) = (MemoryNetwork(), socketCount())
+      let (network, before) = (MemorySwitch(), socketCount())
       let nodes = (0..<8).compactMap { try? makeNode("node-\($0)", on: network) }
       defer { for node in nodes { node.close() } }
       return nodes.count == 8 && socketCount() == before
@@ -173,7 +175,7 @@ import Testing
   func `the network assigns unique addresses, and rejects conflicts with a descriptive error`()
     throws
   {
-    let network = MemoryNetwork()
+    let network = MemorySwitch()
     func start(_ bind: String) throws -> Node {
       try makeNode("node", on: network) { $0.bind = bind }
     }

@@ -67,3 +67,8 @@ extension TestCluster {
     return "\(node.name) sees \(memberList); it has \(keyList)".printable
   }
 }
+
+extension Duration {
+  /// The duration capped at 100 years, so that adding it to an instant can't overflow.
+  var clamped: Duration { min(self, .seconds(3_155_760_000)) }
+}

@@ -2,7 +2,7 @@ public import Grapevine
 import GrapevineCore
 import GrapevineTransport
 
-/// Runs a test with a cluster of real nodes on a ``MemoryNetwork``, then closes the nodes.
+/// Runs a test with a cluster of real nodes on an in-memory network, then closes the nodes.
 ///
 /// The nodes are named `node-1`, `node-2` and so on, and know each other when `body` begins. Their
 /// timeouts are short: a crash is detected within about 100 ms.
@@ -49,8 +49,7 @@ public final class TestCluster: Sendable {
     var failure: TestClusterError?
   }
 
-  /// The underlying network, for one-way cuts and for your own connections.
-  public let network = MemoryNetwork()
+  package let network: MemorySwitch = MemorySwitch()
 
   private let configure: @Sendable (inout Node.Configuration) -> Void
   private let state = Locked(State())
@@ -98,7 +97,7 @@ extension TestCluster {
     let (node, others) = (try Node(configuration), nodes)
     state.withLock { $0.nodes.append(node) }
     // Both sides of a join know each other when it returns.
-    for other in others where network.base.connects(node.address, other.address) {
+    for other in others where network.connects(node.address, other.address) {
       do {
         try await node.join([other.address.description])
       } catch {
@@ -165,7 +164,7 @@ extension TestCluster {
   /// The given nodes can still reach each other.
   public func cut(_ nodes: [Node]) {
     let addresses = Set(nodes.map(\.address))
-    _ = network.base.cut(MemoryCut(near: addresses, far: nil, isOneWay: false))
+    _ = network.cut(MemoryCut(near: addresses, far: nil, isOneWay: false))
   }
 
   /// Heals all cuts.

@@ -6,14 +6,12 @@ package final class MemoryListenerSocket: Sendable {
   package let network: MemorySwitch
   package let backlog: MemoryBacklog
 
-  /// Binds the address.
-  ///
-  /// Pass a `signal` if an event loop accepts the connections. Pass nil if tasks accept them.
+  /// Binds the address; `signal` tells an event loop that connections are pending.
   package init(
     bind endpoint: Endpoint,
     on network: MemorySwitch,
     capacity: Int,
-    signal: MemorySignal? = nil
+    signal: MemorySignal
   ) throws(SystemError) {
     self.network = network
     backlog = try network.bindBacklog(to: endpoint, capacity: capacity, signal: signal)

@@ -1,3 +1,4 @@
+package import Grapevine
 package import GrapevineCore
 package import GrapevineTransport
 
@@ -8,6 +9,13 @@ extension MemorySwitch: SubstituteNetwork {
     let listener = try StreamListener(bind: datagrams.boundEndpoint, on: self)
     return PortPair(datagrams: datagrams, listener: listener)
   }
+}
+
+extension Node.Configuration {
+  /// Makes the node use `network` instead of the machine's network; `sockets` must be nil.
+  ///
+  /// If `bind` has only a port, each node gets its own IP address, starting at 10.0.0.1.
+  package mutating func use(_ network: MemorySwitch) { memoryNetwork = network }
 }
 
 extension DatagramSocket {

@@ -85,7 +85,7 @@ extension MemorySwitch {
   func bindBacklog(
     to endpoint: Endpoint,
     capacity: Int,
-    signal: MemorySignal?
+    signal: MemorySignal
   ) throws(SystemError) -> MemoryBacklog {
     try state.withLock { (state) throws(SystemError) -> MemoryBacklog in
       let free = try state.freeEndpoint(for: endpoint) { $0.backlogs[$1] != nil }

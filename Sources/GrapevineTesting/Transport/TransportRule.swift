@@ -5,9 +5,6 @@ struct TransportRule: Sendable {
   let text: String
   let check: @Sendable (TransportLink) async throws -> Void
 
-  private typealias End = TransportLink.End
-  private typealias Finding = TransportLink.Finding
-
   /// The maximum number of unread bytes that a transport may buffer.
   private static let bufferLimit = 64 << 20
   /// A payload that exceeds the default request body limit of common proxies and servers.
@@ -22,7 +19,7 @@ struct TransportRule: Sendable {
     TransportRule(text: "the server gets all bytes in order, and then the end") { link in
       let (client, server, dial) = try await link.open()
       try await sendAll(from: client, to: server)
-      server.connection.close()
+      server.close()
       try await dial.value
     },
     TransportRule(text: "the client gets all bytes in order, and then the dial returns") { link in
@@ -32,7 +29,7 @@ struct TransportRule: Sendable {
     TransportRule(text: "a cancelled dial returns, and its stream ends at the server") { link in
       let (client, server, dial) = try await link.open()
       try await pingPong(client, server)
-      client.connection.close()
+      client.close()
       _ = await dial.result
       try await server.expectEnd()
     },
@@ -43,33 +40,36 @@ struct TransportRule: Sendable {
       try await upstream
       let (otherClient, otherServer, _) = try await link.open()
       try await pingPong(otherClient, otherServer)
-      client.connection.close()
+      client.close()
       _ = await dial.result
-      server.connection.close()
+      server.close()
     },
   ]
 
   /// The rule for a server that has stopped.
   static let stoppedServer = TransportRule(text: "a dial throws if no server listens") { link in
     let (client, dial) = await link.dial()
-    defer { client.connection.close() }
-    if case .success = await dial.result { throw Finding(description: "it returned") }
+    defer { client.close() }
+    if case .success = await dial.result { throw Finding("it returned") }
   }
 
-  private static func pingPong(_ client: End, _ server: End) async throws {
+  private static func pingPong(_ client: MemoryConnection, _ server: MemoryConnection) async throws
+  {
     for byte in UInt8(1)...10 {
       for (writer, reader) in [(server, client), (client, server)] {
-        try await writer.connection.write([byte])
+        try await writer.write([byte])
         try await reader.expect([byte])
       }
     }
   }
 
-  private static func sendAll(from writer: End, to reader: End) async throws {
+  private static func sendAll(from writer: MemoryConnection, to reader: MemoryConnection)
+    async throws
+  {
     try await withThrowingTaskGroup { group in
       group.addTask {
         // Ignore write errors: the reader reports where the stream broke.
-        try? await writer.connection.write(largePayload)
+        _ = try? await writer.write(largePayload)
         try? writer.finishWriting()
       }
       try await reader.expect(largePayload)
@@ -78,16 +78,11 @@ struct TransportRule: Sendable {
   }
 
   /// Writes until the transport has accepted no bytes for two seconds.
-  private static func writeUntilBlocked(_ writer: End) async throws {
+  private static func writeUntilBlocked(_ writer: MemoryConnection) async throws {
     let chunk = [UInt8](repeating: 0, count: StreamBridge.capacity)
     for _ in 0..<bufferLimit / chunk.count {
-      do {
-        try await writer.connection.write(chunk, timeout: .seconds(2))
-      } catch {
-        guard error.code == .deadlineExceeded else { throw error }
-        if error.writtenCount == 0 { return }
-      }
+      if try await writer.write(chunk, timeout: .seconds(2)) == 0 { return }
     }
-    throw Finding(description: "it took \(bufferLimit >> 20) MiB that nobody read")
+    throw Finding("it took \(bufferLimit >> 20) MiB that nobody read")
   }
 }

@@ -5,8 +5,8 @@ package final class MemoryBacklog: Sendable {
   package let endpoint: Endpoint
   /// The buffer size, per direction, of the connections that this listener accepts.
   let capacity: Int
-  /// Signals an event loop that connections are pending; nil if async tasks accept them.
-  let signal: MemorySignal?
+  /// Signals an event loop that connections are pending.
+  let signal: MemorySignal
   package let monitor = MemoryMonitor(State())
 
   /// The maximum number of pending connections, the same as for a kernel listener.
@@ -22,7 +22,7 @@ package final class MemoryBacklog: Sendable {
     }
   }
 
-  package init(endpoint: Endpoint, capacity: Int, signal: MemorySignal?) {
+  package init(endpoint: Endpoint, capacity: Int, signal: MemorySignal) {
     self.endpoint = endpoint
     self.capacity = capacity
     self.signal = signal
@@ -37,7 +37,7 @@ package final class MemoryBacklog: Sendable {
       // before they can be accepted.
       pipe.enqueue(capacity: capacity)
       state.pipes.append(pipe)
-      signal?.set(true)
+      signal.set(true)
       return true
     }
   }
@@ -49,7 +49,7 @@ package final class MemoryBacklog: Sendable {
     let pipeSignal = try MemorySignal()
     let descriptor = try pipeSignal.makeDescriptor()
     let first = monitor.change { state in
-      defer { signal?.set(!state.pipes.isEmpty) }
+      defer { signal.set(!state.pipes.isEmpty) }
       return state.popFirst()
     }
     guard let pipe = first else { return nil }
@@ -71,9 +71,4 @@ package final class MemoryBacklog: Sendable {
       end.close()
     }
   }
-}
-
-extension MemoryBacklog.State {
-  /// The number of pending connections that have not been abandoned.
-  package var waitingCount: Int { pipes.count { !$0.isAbandoned } }
 }

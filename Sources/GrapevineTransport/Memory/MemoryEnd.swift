@@ -23,12 +23,6 @@ extension MemoryEnd {
     pipe.change { $0.close(side) }
     pipe.onClose(pipe, side)
   }
-
-  /// Abandons a connection that has not been accepted.
-  package func abandon() {
-    pipe.change { $0.abandon() }
-    pipe.onClose(pipe, side)
-  }
 }
 
 // MARK: SubstituteStream

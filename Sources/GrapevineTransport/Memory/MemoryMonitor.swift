@@ -35,9 +35,6 @@ extension MemoryMonitor {
     state.withLock { body($0.value) }
   }
 
-  /// The number of suspended tasks.
-  package var waitingCount: Int { state.withLock { $0.waiters.count } }
-
   /// Changes the value and wakes all waiting tasks.
   package func change<Result>(_ body: (inout Value) -> Result) -> Result {
     let (result, woken) = state.withLock { state in

@@ -191,12 +191,6 @@ extension MemoryPipe.State {
     self[side].outbound.deliver()
   }
 
-  /// Closes the opener's end, and marks the connection as abandoned unless it was accepted.
-  package mutating func abandon() {
-    if stage != .accepted { stage = .abandoned }
-    close(.opener)
-  }
-
   /// Returns whether the peer's close or reset has been delivered to `side`.
   package func isBroken(for side: MemoryPipe.Side) -> Bool {
     let ending = self[side.other].outbound.deliveredEnding
