@@ -1,5 +1,5 @@
 /// A node's protocol counters, which start at zero.
-public struct GossipMetrics: Sendable, Hashable, Codable {
+public struct GossipMetrics: Sendable, Hashable {
   /// Packets received.
   public var packetsIn = 0
   /// Packets sent.
@@ -117,7 +117,7 @@ public struct GossipMetrics: Sendable, Hashable, Codable {
   public init() {}
 
   /// Why a received message, or a part of it, was dropped.
-  public enum DropReason: Int, Sendable, Hashable, Codable, CaseIterable {
+  public enum DropReason: Int, Sendable, Hashable, CaseIterable {
     /// The message is shorter than a header.
     case tooShort
     /// The message does not begin with the protocol's magic byte.
@@ -151,28 +151,11 @@ public struct GossipMetrics: Sendable, Hashable, Codable {
   }
 
   /// A count for each ``DropReason``.
-  public struct Drops: Sendable, Hashable, Codable {
+  public struct Drops: Sendable, Hashable {
     private var counts = [Int](repeating: 0, count: DropReason.allCases.count)
 
     /// Creates a value with all counts at zero.
     public init() {}
-
-    /// Decodes the counts; there must be one for each reason.
-    public init(from decoder: any Decoder) throws {
-      let container = try decoder.container(keyedBy: CodingKeys.self)
-      counts = try container.decode([Int].self, forKey: .counts)
-      guard counts.count == DropReason.allCases.count else {
-        throw DecodingError.dataCorruptedError(
-          forKey: .counts,
-          in: container,
-          debugDescription: "\(counts.count) counts for \(DropReason.allCases.count) reasons"
-        )
-      }
-    }
-
-    private enum CodingKeys: String, CodingKey {
-      case counts
-    }
 
     /// The number of messages dropped for `reason`.
     public subscript(reason: DropReason) -> Int {

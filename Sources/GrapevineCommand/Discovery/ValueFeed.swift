@@ -89,7 +89,7 @@ struct ValueFeed: Sendable {
 
   private func waitForMembers(_ warn: (String) -> Void) async throws {
     try await sleep(until: previous.count > 0 ? MachineClock.now + ValueList.grace : settledAt)
-    let needsPeer = needsPeer || node.metrics.detections?.silence != 0
+    let needsPeer = needsPeer || node.metrics.detections.silence != 0
     var isCutOff: Bool {
       needsPeer && peers.isEmpty || 2 * peers.count(where: isRemote) < previous.remoteCount
     }

@@ -28,7 +28,7 @@ import Testing
       }
       node.log.write(.warning, "the end", [:])
       try await cluster.until(timeout: testTimeout) { warnings.count(of: "the end") == 1 }
-      #expect(node.metrics.failures?.failedHandlers == count + 2)
+      #expect(node.metrics.failures.failedHandlers == count + 2)
       #expect(warnings.count(of: "a handler failed") == ProblemList.kindLimit)
     }
   }
@@ -68,7 +68,7 @@ import Testing
       try node.receive("jobs") { if $0.text == "hang" { await latch.pass() } }
       for text in ["quick", "hang"] { try node.broadcast("jobs", text) }
       try await cluster.until(timeout: testTimeout) { warnings.count(of: "a receiver is") == 1 }
-      #expect(node.metrics.failures?.stuckHandlers == 1)
+      #expect(node.metrics.failures.stuckHandlers == 1)
       let sample = #"grapevine_problems{exported_name="a",kind="stuck",name="jobs"} 1"#
       #expect(node.metrics.prometheusText(labels: ["name": "a"]).contains(sample))
       latch.open()
@@ -89,7 +89,7 @@ import Testing
     }
     try await withTestCluster(size: 1, configure: warnings.configure) { cluster in
       try await cluster.nodes[0].lead("cron", store: Store()) { #expect($0.epoch == 7) }
-      #expect(cluster.nodes[0].metrics.failures?.failedAcquisitions == 1)
+      #expect(cluster.nodes[0].metrics.failures.failedAcquisitions == 1)
       try await cluster.until(timeout: testTimeout) { warnings.count(of: "the lock store") == 1 }
     }
   }
@@ -104,7 +104,7 @@ import Testing
         try cluster.nodes[1].set("key", "\(number)")
         try await Task.sleep(for: .milliseconds(100))
       }
-      #expect(cluster.nodes[0].metrics.failures?.stuckWatchers == 1)
+      #expect(cluster.nodes[0].metrics.failures.stuckWatchers == 1)
     }
   }
 }

@@ -4,14 +4,13 @@ import Grapevine
 import Testing
 
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct CodableTests {
-  @Test func `Members and metrics survive a round trip`() async throws {
+  @Test func `Members survive a round trip`() async throws {
     let nodes = try await makeCluster("a", "b")
     try nodes[1].update([.set("key", to: "värde"), .set("gone", to: "x"), .delete(key: "gone")])
     try await eventually("a has the keys") { nodes[0].stateVersion(ofMember: "b") == 3 }
     try await nodes[1].leave()
     try await eventually("a knows") { nodes[0].member(named: "b")?.hasLeft == true }
     try expectRoundTrip(nodes[0].members)
-    try expectRoundTrip(nodes[0].metrics)
     try expectRoundTrip(nodes[0].id)
     try expectRoundTrip(nodes[0].address)
   }
@@ -29,7 +28,6 @@ import Testing
     try expectRoundTrip(events.map(Notice.event))
     try expectRoundTrip(Notice.missed(count: 7, members: []))
     try expectRoundTrip(LeaveReport(asked: [id, id], acknowledged: [id]))
-    try expectRoundTrip(LogLevel.allCases)
   }
 
   @Test func `Public values have readable descriptions`() {

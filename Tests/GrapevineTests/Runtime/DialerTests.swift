@@ -52,7 +52,7 @@ import Testing
     #expect(try await !nodes[2].leave().acknowledged.isEmpty)
     nodes[1].close()
     try await eventually("it is down") { nodes[0].member(named: "node-2")?.isDown == true }
-    #expect(nodes[0].metrics.detections?.exit == 0)
+    #expect(nodes[0].metrics.detections.exit == 0)
     for node in nodes { node.close() }
     try await eventually("all dials have ended") { transport.openCount == 0 }
     let stream = ByteStream(reading: AsyncThrowingStream { nil }) { _ in }

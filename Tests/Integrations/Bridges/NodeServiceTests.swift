@@ -156,7 +156,7 @@ import Testing
     let node = try Node(quickConfiguration("node"))
     let group = makeGroup(NodeService(node), SlowServer(), limit: .milliseconds(50))
     let running = Task { try await group.run() }
-    #expect(try await holds { node.metrics.subscriberCount > 0 })
+    #expect(try await holds { node.hasSubscribers })
     await group.triggerGracefulShutdown()
     try await running.value
     #expect(isClosed(node))
@@ -260,7 +260,7 @@ import Testing
     let running = Task { try await group.run() }
     if isRunning {
       // The service is running once it has subscribed to the node's events.
-      #expect(try await holds { second.metrics.subscriberCount > 0 })
+      #expect(try await holds { second.hasSubscribers })
       await loseName()
     }
     if try await !holds({ isClosed(second) }) { running.cancel() }
@@ -372,4 +372,10 @@ private struct SilentHandler: LogHandler {
   }
 
   func log(event: LogEvent) {}
+}
+
+extension Node {
+  fileprivate var hasSubscribers: Bool {
+    metrics.families.first { $0.name == "grapevine_subscribers" }?.samples.first?.value ?? 0 > 0
+  }
 }

@@ -109,7 +109,7 @@ enum NodeProcess {
       streamsIn \(metrics.streamsIn) streamsOut \(metrics.streamsOut) \
       streamsFailed \(metrics.streamsFailed) streamFallbacks \(metrics.streamFallbacks) \
       streamBytesIn \(metrics.streamBytesIn) \
-      liveness \(node.metrics.livenessConnectionCount ?? 0)
+      liveness \(node.metrics.livenessConnectionCount)
       """
   }
 }

@@ -1,5 +1,5 @@
 /// The severity of a log record.
-public enum LogLevel: Int, Sendable, Hashable, Codable, CaseIterable {
+public enum LogLevel: Int, Sendable, Hashable, CaseIterable {
   /// Details for debugging the library.
   case debug
   /// Normal operation.
@@ -30,7 +30,7 @@ extension LogLevel: CustomStringConvertible {
 }
 
 /// A message in a node's log.
-public struct LogRecord: Sendable, Hashable, Codable {
+public struct LogRecord: Sendable, Hashable {
   /// The severity.
   public let level: LogLevel
   /// The name of the node that wrote the record.
@@ -41,7 +41,7 @@ public struct LogRecord: Sendable, Hashable, Codable {
   public let fields: [Field]
 
   /// A named value of a record.
-  public struct Field: Sendable, Hashable, Codable {
+  public struct Field: Sendable, Hashable {
     /// The field's name, such as `address`.
     public let name: String
     /// The field's value as text.

@@ -1,5 +1,5 @@
 /// A metric with its samples, in the data model of Prometheus and similar systems.
-public struct MetricFamily: Sendable, Hashable, Codable {
+public struct MetricFamily: Sendable, Hashable {
   /// The name, such as `grapevine_packets_total`; the names of counters end in `_total`.
   public let name: String
   /// A sentence that describes the metric.
@@ -10,7 +10,7 @@ public struct MetricFamily: Sendable, Hashable, Codable {
   public let samples: [Sample]
 
   /// The kind of a metric.
-  public enum Kind: String, Sendable, Hashable, Codable {
+  public enum Kind: String, Sendable, Hashable {
     /// Values start at zero when the node starts and never decrease.
     case counter
     /// Values increase and decrease.
@@ -18,7 +18,7 @@ public struct MetricFamily: Sendable, Hashable, Codable {
   }
 
   /// One value of a metric.
-  public struct Sample: Sendable, Hashable, Codable {
+  public struct Sample: Sendable, Hashable {
     /// The labels that distinguish the sample from the metric's other samples; empty if the metric
     /// needs no labels.
     public let labels: [Label]
@@ -32,7 +32,7 @@ public struct MetricFamily: Sendable, Hashable, Codable {
   }
 
   /// A label of a sample, such as `direction="in"`.
-  public struct Label: Sendable, Hashable, Codable {
+  public struct Label: Sendable, Hashable {
     /// The name: letters, digits and underscores.
     public let name: String
     /// The value, which can be any text.

@@ -20,9 +20,9 @@ extension NodeMetrics {
     listDetection(in: &list)
     listState(in: &list)
     listMajorities(in: &list)
-    messages?.list(in: &list)
+    messages.list(in: &list)
     listPeers(in: &list)
-    return list.families + (problems ?? []).families()
+    return list.families + problems.families()
   }
 
   private func listNode(in list: inout FamilyList) {
@@ -66,13 +66,11 @@ extension NodeMetrics {
       healthMultiplier
     )
     list.gauge("grapevine_locks_held", "Locks that this node holds.", heldLockCount)
-    if let livenessConnectionCount {
-      list.gauge(
-        "grapevine_liveness_connections",
-        "Members to which this node has a liveness connection.",
-        livenessConnectionCount
-      )
-    }
+    list.gauge(
+      "grapevine_liveness_connections",
+      "Members to which this node has a liveness connection.",
+      livenessConnectionCount
+    )
     list.gauge("grapevine_subscribers", "Watchers and event streams.", subscriberCount)
     list.gauge("grapevine_peer_observers", "Observers of the shard members.", peerObserverCount)
   }
@@ -81,7 +79,7 @@ extension NodeMetrics {
     list.counter(
       "grapevine_values_undecodable_total",
       "Values of keys and messages that were skipped because they did not decode.",
-      undecodableValueCount ?? 0
+      undecodableValueCount
     )
     list.family("grapevine_entries", .gauge, "Keys of all members, by kind.") {
       $0.add(entries.entries, (.kind, "live"))
@@ -96,26 +94,26 @@ extension NodeMetrics {
   }
 
   private func listMajorities(in list: inout FamilyList) {
-    func family(_ name: String, _ help: String, _ value: (Majority) -> Int) {
+    func family(_ name: String, _ help: String, _ value: (MajorityStatus) -> Int) {
       list.family(name, .gauge, help) { samples in
-        for majority in majorities ?? [] {
+        for majority in majorities {
           samples.add(value(majority), (.lockRing, majority.ring))
         }
       }
     }
     family("grapevine_majority_reached", "1 if this node has a lease from a majority of the ring.")
     {
-      $0.isReached ? 1 : 0
+      $0.state == .reached ? 1 : 0
     }
     family("grapevine_majority_votes", "Votes in the latest round.") { $0.voteCount }
-    family("grapevine_majority_votes_needed", "Votes that a round needs.") { $0.neededVoteCount }
+    family("grapevine_majority_votes_needed", "Votes that a round needs.") { $0.quorum }
     family("grapevine_majority_mistakes", "Settings that could give a key two holders.") {
       $0.mistakes.count
     }
     list.gauge(
       "grapevine_in_minority",
       "1 if this node waits to take locks because most members don't answer.",
-      isInMinority == true ? 1 : 0
+      isInMinority ? 1 : 0
     )
   }
 }

@@ -31,13 +31,10 @@ extension NodeMetrics {
       "Members declared down on a single observer's suspicion.",
       counters.loneVerdicts
     )
-    if let detections {
-      list.family("grapevine_downs_total", .counter, "Members that went down, by how it was found.")
-      {
-        $0.add(detections.exit, (.by, "exit"))
-        $0.add(detections.silence, (.by, "silence"))
-        $0.add(detections.report, (.by, "report"))
-      }
+    list.family("grapevine_downs_total", .counter, "Members that went down, by how it was found.") {
+      $0.add(detections.exit, (.by, "exit"))
+      $0.add(detections.silence, (.by, "silence"))
+      $0.add(detections.report, (.by, "report"))
     }
     list.counter(
       "grapevine_refutations_total",
@@ -68,16 +65,17 @@ extension NodeMetrics {
     list.counter(
       "grapevine_lock_drain_overruns_total",
       "Times that work on a key outlasted its drain period.",
-      drainOverrunCount ?? 0
+      drainOverrunCount
     )
-    failures?.list(in: &list)
+    failures.list(in: &list)
   }
 
   func listPeers(in list: inout FamilyList) {
     let help = "Time for which the peer's changes have failed to arrive, from 10 seconds on."
     list.family("grapevine_replica_stalled_seconds", .gauge, help) { samples in
-      for stall in stalledReplicas ?? [] {
-        samples.add(stall.duration.inSeconds, (.peer, stall.member.name), (.reason, stall.reason))
+      for stall in stalledReplicas {
+        let seconds: Double = Duration(stall.duration).inSeconds
+        samples.add(seconds, (.peer, stall.member.name), (.reason, stall.reason.rawValue))
       }
     }
     let live = peers.filter(\.isLive)

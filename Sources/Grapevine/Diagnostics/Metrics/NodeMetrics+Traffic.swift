@@ -1,4 +1,5 @@
 import GrapevineCore
+import GrapevineTransport
 
 // Defines the metrics on packets and streams, their failures and their encryption.
 extension NodeMetrics {
@@ -102,36 +103,42 @@ extension NodeMetrics {
       .counter,
       "Packets not sent, or sent in fragments, by reason."
     ) {
-      for reason in SocketMetrics.SendFailure.allCases {
-        $0.add(sockets.failedSends[reason] ?? 0, (.reason, reason.rawValue))
-      }
+      $0.add(sockets.sendsBufferFull, (.reason, "no_room"))
+      $0.add(sockets.sendsWithoutMemory, (.reason, "no_memory"))
+      $0.add(sockets.sendsRefused, (.reason, "refused"))
+      $0.add(sockets.sendsWithoutTunnel, (.reason, "no_tunnel"))
+      $0.add(sockets.sendsUnreachable, (.reason, "unreachable"))
+      $0.add(sockets.sendsTooLarge, (.reason, "too_large"))
+      $0.add(sockets.sendsForbidden, (.reason, "forbidden"))
+      $0.add(sockets.sendsFailedOtherwise + sockets.sendsAfterShutdown, (.reason, "other"))
       $0.add(counters.packetsDiscarded, (.reason, "queue_full"))
     }
     list.family("grapevine_receive_failures_total", .counter, "Failed receives, by reason.") {
-      $0.add(sockets.truncatedReceives, (.reason, "truncated"))
-      $0.add(sockets.failedReceives, (.reason, "error"))
+      $0.add(sockets.receivesTruncated, (.reason, "truncated"))
+      $0.add(sockets.receivesFailed, (.reason, "error"))
     }
     list.family("grapevine_accept_failures_total", .counter, "Failed accepts, by reason.") {
-      $0.add(sockets.failedAccepts, (.reason, "error"))
-      $0.add(sockets.exhaustedAccepts, (.reason, "exhausted"))
+      $0.add(sockets.acceptsFailed, (.reason, "error"))
+      $0.add(sockets.acceptsExhausted, (.reason, "exhausted"))
     }
     list.family("grapevine_tunnels_total", .counter, "Connections that carried packets over TCP.") {
-      $0.add(sockets.takenTunnels, (.direction, "in"))
-      $0.add(sockets.openedTunnels, (.direction, "out"))
+      $0.add(sockets.tunnelsAccepted, (.direction, "in"))
+      $0.add(sockets.tunnelsOpened, (.direction, "out"))
     }
     list.counter(
       "grapevine_tunnels_failed_total",
       "Connections for packets that did not open or broke.",
-      sockets.failedTunnels
+      sockets.tunnelsFailed
     )
     list.family(
       "grapevine_tunnels_refused_total",
       .counter,
       "Connections for packets that this node closed, by reason."
     ) {
-      for reason in SocketMetrics.TunnelRefusal.allCases {
-        $0.add(sockets.refusedTunnels[reason] ?? 0, (.reason, reason.rawValue))
-      }
+      $0.add(sockets.tunnelsUnwanted, (.reason, "unwanted"))
+      $0.add(sockets.tunnelsMalformed, (.reason, "malformed"))
+      $0.add(sockets.tunnelsTimedOut, (.reason, "late"))
+      $0.add(sockets.tunnelsEvicted, (.reason, "displaced"))
     }
     list.counter(
       "grapevine_limit_refusals_total",

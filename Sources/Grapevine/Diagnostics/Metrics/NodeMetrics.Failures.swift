@@ -1,20 +1,20 @@
 extension NodeMetrics {
   /// How often the program's own work has failed, hung or been refused since the node started.
-  public struct Failures: Sendable, Hashable, Codable {
+  package struct Failures: Sendable, Hashable {
     /// Handlers of `answer` and `serve` that threw.
-    public internal(set) var failedHandlers: Int = 0
+    package internal(set) var failedHandlers: Int = 0
     /// Handlers that still ran long after their callers' timeouts, or for 10 s on one message.
-    public internal(set) var stuckHandlers: Int = 0
+    package internal(set) var stuckHandlers: Int = 0
     /// Incoming calls that the node refused because it was overloaded.
-    public internal(set) var refusedCalls: Int = 0
+    package internal(set) var refusedCalls: Int = 0
     /// Loads of shards that threw.
-    public internal(set) var failedLoads: Int = 0
+    package internal(set) var failedLoads: Int = 0
     /// Loads of shards that made no progress for several seconds.
-    public internal(set) var stuckLoads: Int = 0
+    package internal(set) var stuckLoads: Int = 0
     /// Requests to a ``LockStore`` of the program that threw.
-    public internal(set) var failedAcquisitions: Int = 0
+    package internal(set) var failedAcquisitions: Int = 0
     /// Calls of a watcher that held up other events for over a second.
-    public internal(set) var stuckWatchers: Int = 0
+    package internal(set) var stuckWatchers: Int = 0
 
     func list(in list: inout FamilyList) {
       list.family("grapevine_work_failures_total", .counter, "Failures of the program's work.") {

@@ -27,7 +27,7 @@ struct StatusRoutes: Sendable {
     case "/metrics":
       let metrics = try request.flag("peers") ?? true ? node.metrics : node.metrics.withoutPeers
       var page = PrometheusPage([:])
-      let problems = (metrics.problems ?? []).families(commands: commands.withLock { $0 })
+      let problems = metrics.problems.families(commands: commands.withLock { $0 })
       page.write(metrics.families.filter { $0.name != [Problem].metricName } + problems)
       return .text(page.text, type: "text/plain; version=0.0.4")
     case "/status": return statusResponse(node)

@@ -9,7 +9,7 @@ extension Node {
 
   /// Counts of packets and streams encrypted, decrypted and refused since the node started; nil if
   /// it has no ``Configuration/sealer``.
-  public var sealingMetrics: SealingMetrics? { sealing?.metrics.withLock { $0 } }
+  package var sealingMetrics: SealingMetrics? { sealing?.metrics.withLock { $0 } }
 
   /// Changes whether the node encrypts, and whether it accepts unencrypted traffic.
   ///

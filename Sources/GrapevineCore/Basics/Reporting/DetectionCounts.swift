@@ -1,11 +1,11 @@
 /// How many members a node has seen go down, by detection method.
-public struct DetectionCounts: Sendable, Hashable, Codable {
+package struct DetectionCounts: Sendable, Hashable {
   /// Members whose process exited, as shown by closed connections.
-  public internal(set) var exit = 0
+  package internal(set) var exit = 0
   /// Members that stayed silent, and didn't refute the suspicion.
-  public internal(set) var silence = 0
+  package internal(set) var silence = 0
   /// Members that another node reported as down.
-  public internal(set) var report = 0
+  package internal(set) var report = 0
 }
 
 /// How a node found out that a member is down.

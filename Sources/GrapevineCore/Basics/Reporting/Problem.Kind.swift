@@ -2,7 +2,7 @@ extension Problem {
   /// The kind of a problem, such as `tcp` or `handler`.
   ///
   /// The manual's page on troubleshooting lists all kinds. Later releases may add more.
-  public struct Kind: RawRepresentable, Sendable, Hashable, Codable, CustomStringConvertible {
+  public struct Kind: RawRepresentable, Sendable, Hashable, CustomStringConvertible {
     /// The kind as a word.
     public let rawValue: String
 

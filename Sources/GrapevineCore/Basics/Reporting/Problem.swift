@@ -1,7 +1,7 @@
 /// A lasting condition that an operator should mend.
 ///
 /// A node only reports its problems. They never change what it does.
-public struct Problem: Sendable, Hashable, Codable {
+public struct Problem: Sendable, Hashable {
   /// What is wrong, as one word.
   public let kind: Kind
   /// The member, host, topic, ring or key that is affected; empty for the node as a whole.

@@ -10,6 +10,16 @@ package struct ReplicaStall: Sendable, Hashable {
     case limit
     /// The peers answer, but with nothing that fits the replica.
     case unavailable
+
+    /// What the operator should do.
+    package var fix: String {
+      switch self {
+      case .packets: "open the port for UDP and TCP, and compare the MTU with `maximumPacketSize`"
+      case .streams: "open the port for TCP, and check the MTU"
+      case .limit: "give all nodes the same limits on state"
+      case .unavailable: "check that this node can reach that member"
+      }
+    }
   }
 
   package let member: MemberID

@@ -1,6 +1,6 @@
 extension ClusterMessage {
   /// A node's message counters since it started, and the current size of its message buffers.
-  public struct Metrics: Sendable, Hashable, Codable {
+  public struct Metrics: Sendable, Hashable {
     /// Broadcasts sent by this node.
     public var broadcastsOut = 0
     /// Broadcasts received, this node's own included.

@@ -1,5 +1,5 @@
 /// The result of trying to reach a member by packet, by stream and through other members.
-public struct Reachability: Sendable, Hashable, Codable {
+public struct Reachability: Sendable, Hashable {
   /// The member that was tried.
   public let id: MemberID
   /// The round-trip time of a ping; nil if no answer came in time.

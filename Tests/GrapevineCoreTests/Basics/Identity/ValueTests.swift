@@ -174,23 +174,4 @@ private func member(
     let count = GossipMetrics.DropReason.allCases.count
     #expect(drops.total == count * (count + 1) / 2)
   }
-
-  @Test func `survive a JSON round trip`() throws {
-    var metrics = GossipMetrics()
-    metrics.packetsIn = 1
-    metrics.streamBytesOut = .max
-    metrics.drops[.fromSelf] = 3
-    #expect(try throughJSON(metrics) == metrics)
-    #expect(try throughJSON(GossipMetrics()) != metrics)
-  }
-
-  @Test(arguments: [
-    #"{"counts":[]}"#, #"{"counts":[1]}"#, "{}",
-    #"{"counts":[0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0]}"#,
-  ])
-  func `fail to decode unless there is one drop count per reason`(json: String) {
-    #expect(throws: DecodingError.self) {
-      try fromJSON(GossipMetrics.Drops.self, json)
-    }
-  }
 }

@@ -1,5 +1,4 @@
 import TestSupport
-import FoundationEssentials
 import Grapevine
 import GrapevineEncryption
 import Testing
@@ -174,7 +173,6 @@ import Testing
     let refused = value("grapevine_seal_refusals_total", "{on=\"packet\",reason=\"plain\"}")
     #expect(refused == Double(sealing.refusedPackets[.plain]))
     #expect(value("grapevine_seal_refusals_total", "{on=\"stream\",reason=\"bad_tag\"}") == 0)
-    #expect(metrics.description.contains("refused packets: plain "))
     #expect(plain.metrics.sealing == nil)
     #expect(!plain.metrics.prometheusText().contains("seal_"))
   }
@@ -208,7 +206,7 @@ import Testing
     }
     let (reported, near, far) = try #require(found)
     var metrics = reported
-    metrics.peers = try (2...1_000).map { try ($0 > 4 ? far : near).renamed("web-\($0)") }
+    metrics.peers = (2...1_000).map { ($0 > 4 ? far : near).renamed("web-\($0)") }
     let all = withoutProblems(metrics.prometheusText())
     let few = withoutProblems(metrics.withoutPeers.prometheusText())
     let counts = try [all, few].map { try samples($0).count }
@@ -252,26 +250,13 @@ import Testing
     let joined = nodes.map { $0.metrics.prometheusText() }.joined()
     #expect(try Promtool.check(joined) != "status 0\n")
   }
-
-  @Test func `a node and its metrics are each described on one line`() async throws {
-    let nodes = try await makeCluster("a", "b")
-    #expect("\(nodes[0])" == "a at \(nodes[0].address)")
-    let text = nodes[0].metrics.description
-    #expect(text.hasPrefix("a#") && !text.contains("\n"))
-    let parts = [
-      ", viewer: ", "2 live", "0 down", "fingerprint 0x", "drops: none", "no socket failures",
-    ]
-    for part in parts {
-      #expect(text.contains(part), "\(part) in \(text)")
-    }
-  }
 }
 
 extension PeerReport {
   /// Returns a copy of this report for a member with another name.
-  fileprivate func renamed(_ name: String) throws -> PeerReport {
-    let text = String(decoding: try JSONEncoder().encode(self), as: UTF8.self)
-      .replacing("\"\(id.name)\"", with: "\"\(name)\"")
-    return try JSONDecoder().decode(PeerReport.self, from: Data(text.utf8))
+  fileprivate func renamed(_ name: String) -> PeerReport {
+    var report: PeerReport = self
+    report.id = MemberID(name: name, generation: id.generation)
+    return report
   }
 }

@@ -37,7 +37,7 @@ import Testing
       cluster.run { try await $0.lead("a", majorityOf: 2) { await $0.waitUntilLost() } }
       try await shows(node, "/locks", #"more than majorityOf","fix":"raise majorityOf"#)
       try await shows(node, "/metrics", #"grapevine_majority_mistakes{lock_ring="leader/a"} 1"#)
-      #expect(node.metrics.majorities?.first?.mistakes.first?.contains("at least 3") == true)
+      #expect(node.metrics.majorities.first?.mistakes.first?.fix.contains("at least 3") == true)
     }
   }
 

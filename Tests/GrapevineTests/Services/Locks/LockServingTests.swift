@@ -96,7 +96,7 @@ import Testing
     try await eventually("the log names the key") {
       sink.records("work outlasts").contains { $0.fields.contains { $0.value == key } }
     }
-    #expect(nodes[0].metrics.drainOverrunCount ?? 0 > 0 && nodes[1].metrics.drainOverrunCount == 0)
+    #expect(nodes[0].metrics.drainOverrunCount > 0 && nodes[1].metrics.drainOverrunCount == 0)
   }
 
   @Test func `Another member serves the keys of an owner that never asks for them`() async throws {

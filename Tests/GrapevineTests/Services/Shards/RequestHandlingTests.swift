@@ -94,7 +94,7 @@ import Testing
         _ = try? await node.ask(service, 3_600, key: "k", timeout: .milliseconds(100))
       }
       #expect(try await node.ask(service, 0, key: "k", timeout: testTimeout) == epoch)
-      #expect(node.metrics.failures?.failedHandlers == 0)
+      #expect(node.metrics.failures.failedHandlers == 0)
     }
   }
 

@@ -46,7 +46,7 @@ struct SocketOutageTests {
       #expect(try await b.reachability(of: "a", timeout: .seconds(30)).isFull)
     }
     #expect(!recorder.events.contains { if case .down = $0 { true } else { false } })
-    #expect(a.metrics.sockets.failedAccepts == 1)
+    #expect(a.metrics.sockets.acceptsFailed == 1)
   }
 
   @Test func `A node replaces a socket that can no longer send`() async throws {
