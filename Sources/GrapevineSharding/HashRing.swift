@@ -14,7 +14,7 @@ import GrapevineHashing
 /// total fits.
 ///
 /// - Complexity: O(1) to find an owner, O(peers × tokens) to replace the peers.
-public struct HashRing<Peer: ShardPeer>: Sharder {
+public struct HashRing<Peer: ShardPeer>: Sharder, PlacementSharder {
   @usableFromInline var placement: Placement<Peer, HashRingTable>
 
   /// The number of tokens of a peer with the weight 100.
@@ -30,73 +30,6 @@ public struct HashRing<Peer: ShardPeer>: Sharder {
   public init(tokensPerNode: Int) throws(ShardingError) {
     guard 1...Self.tokenLimit ~= tokensPerNode else { throw .invalidTokenCount(tokensPerNode) }
     placement = Placement(tokensPerNode)
-  }
-
-  /// All peers except viewers, sorted by the bytes of their names.
-  @inlinable
-  public var peers: [Peer] { placement.readers }
-
-  /// The size of the lookup tables in bytes, excluding the peers themselves.
-  public var memorySize: Int { placement.memorySize }
-
-  /// Replaces all peers; their order does not matter.
-  @inlinable
-  public mutating func replacePeers(with peers: some Sequence<Peer>) {
-    placement.replacePeers(with: peers)
-  }
-
-  /// Returns the peer that owns `key`.
-  ///
-  /// - Throws: ``ShardingError/notEnoughNodes(needed:available:)`` if no peer is eligible for
-  ///   `operation`.
-  @inlinable
-  public func owner(
-    of key: ShardKey,
-    for operation: ShardOperation
-  ) throws(ShardingError) -> Peer {
-    try placement.owner(of: key, for: operation)
-  }
-
-  /// Returns `count` different peers that own `key`, in order of preference.
-  ///
-  /// - Throws: ``ShardingError/notEnoughNodes(needed:available:)`` if fewer than `count` peers are
-  ///   eligible for `operation`, or ``ShardingError/negativeCount(_:)`` if `count` is negative.
-  @inlinable
-  public func owners(
-    of key: ShardKey,
-    count: Int,
-    for operation: ShardOperation
-  ) throws(ShardingError) -> [Peer] {
-    try placement.owners(of: key, count: count, for: operation)
-  }
-
-  /// Returns `count` different peers that own `key`; `acrossZones` spreads them evenly over zones.
-  ///
-  /// - Throws: As ``owners(of:count:for:)``.
-  @inlinable
-  public func owners(
-    of key: ShardKey,
-    count: Int,
-    for operation: ShardOperation,
-    acrossZones: Bool
-  ) throws(ShardingError) -> [Peer] {
-    try placement.owners(of: key, count: count, for: operation, acrossZones: acrossZones)
-  }
-
-  /// Calls `body` with each owner of `key` in order of preference, until it returns false.
-  @inlinable
-  public func forEachOwner(
-    of key: ShardKey,
-    for operation: ShardOperation,
-    _ body: (Peer) -> Bool
-  ) {
-    placement.forEachOwner(of: key, for: operation, body)
-  }
-
-  /// Returns how many peers are eligible for `operation`.
-  @inlinable
-  public func eligibleCount(for operation: ShardOperation) -> Int {
-    placement.peers(for: operation).count
   }
 
   /// A hash of the algorithm and of every peer property that affects placement, except zones.
