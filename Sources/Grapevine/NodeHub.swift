@@ -9,29 +9,12 @@ import Synchronization
 /// wakes the consumers that have queued items. The hub's lock may be acquired while the engine's
 /// lock is held, never in the opposite order.
 final class NodeHub: Sendable {
-  /// The progress of the node's leave.
-  private enum LeaveState {
-    case notRequested
-    /// The node refuses new writes and messages, and is delivering the earlier ones.
-    case delivering
-    case inProgress([Promise<LeaveReport?>])
-    case done(LeaveReport)
-  }
-
   private struct State {
     var subscribers = ObjectList<Subscriber>()
     /// The number of subscribers that take events about keys.
     var entrySubscriberCount: Int = 0
-    var leaveState = LeaveState.notRequested
-    /// The instance that won a name conflict with this node and keeps the name.
-    var successor: MemberID?
-    var isClosed = false
     /// Callbacks that `deliver` runs after waking the subscribers.
     var callbacks: [@Sendable () -> Void] = []
-
-    var isLeaving: Bool {
-      if case .notRequested = leaveState { false } else { true }
-    }
   }
 
   private let state = Locked(State())
@@ -39,6 +22,10 @@ final class NodeHub: Sendable {
   private let drainOverruns = Atomic(0)
   private let name: String
   private let onPeerLost: @Sendable () -> Void
+  /// How far the node has come in leaving or closing; no other lock is acquired under this one.
+  let lifecycle: Locked<Lifecycle> = Locked(Lifecycle())
+  /// Tasks that wait for the leave to finish.
+  let leaveWaiters: Waiters = Waiters()
   let log: NodeLog
   let requests: RequestTable
   let messages: MessageRouter
@@ -86,51 +73,8 @@ final class NodeHub: Sendable {
     self.onPeerLost = onPeerLost
   }
 
-  /// Whether the node has been closed.
-  var isClosed: Bool { state.withLock { $0.isClosed } }
-
   /// The number of watchers and event streams.
   var subscriberCount: Int { state.withLock { $0.subscribers.count } }
-
-  /// Whether the leave has started or finished; false during the drain period.
-  var isLeaving: Bool { state.withLock { $0.isLeaving } }
-
-  /// Whether the node runs, and has yet to tell the other members that it has left.
-  var isMember: Bool {
-    state.withLock { state in
-      switch state.leaveState {
-      case .notRequested, .delivering: !state.isClosed && state.successor == nil
-      case .inProgress, .done: false
-      }
-    }
-  }
-
-  /// The node's own view of whether it participates in the cluster.
-  var status: Node.Status {
-    state.withLock { state in
-      if state.isClosed { return .closed }
-      if state.isLeaving { return .left }
-      return state.successor.map { .nameTaken(by: $0) } ?? .active
-    }
-  }
-
-  /// Returns why the node emits no more events (closed or name taken), or nil if it is still
-  /// running.
-  func endReason(_ name: String) -> NodeError? {
-    let (successor, isClosed) = state.withLock { ($0.successor, $0.isClosed) }
-    if let successor { return NodeError(StateError.nameTaken(by: successor), name: name) }
-    return isClosed ? .closed(name) : nil
-  }
-
-  /// Throws if the node has left, lost its name or been closed.
-  func checkActive(_ name: String) throws(NodeError) {
-    switch status {
-    case .active: break
-    case .left: throw .left(name)
-    case .nameTaken(let winner): throw NodeError(StateError.nameTaken(by: winner), name: name)
-    case .closed: throw .closed(name)
-    }
-  }
 }
 
 extension NodeHub {
@@ -178,14 +122,12 @@ extension NodeHub: NodeRuntimeDelegate {
         requests.report(event, on: .lock(id))
       case .leaveFinished(let asked, let acknowledged):
         let report = LeaveReport(asked: asked, acknowledged: acknowledged)
-        if case .inProgress(let promises) = state.leaveState {
-          for promise in promises { state.callbacks.append { promise.fulfill(report) } }
-        }
-        state.leaveState = .done(report)
+        lifecycle.withLock { $0.phase = .left(report) }
+        state.callbacks.append(leaveWaiters.wake)
         views.collectStatus(of: name)
         peerPublisher.recordChange()
       case .superseded(let winner, _):
-        state.successor = winner
+        lifecycle.withLock { $0.successor = winner }
         peerPublisher.recordChange()
         // Subscribers can still read the events that are already queued.
         let subscribers = state.subscribers
@@ -252,7 +194,7 @@ extension NodeHub {
   /// snapshot.
   func add(_ subscriber: Subscriber) {
     state.withLock { state in
-      if state.isClosed || state.successor != nil {
+      if endReason(name) != nil {
         subscriber.queue.finish()
       } else {
         state.subscribers.append(subscriber)
@@ -274,48 +216,12 @@ extension NodeHub {
     for subscriber in state.withLock({ $0.subscribers }) { subscriber.queue.discard() }
   }
 
-  /// Makes the node refuse new writes and messages; call this under the engine's lock.
-  func beginLeaving() {
-    messages.setPhase(.leaving)
-    state.withLock { state in
-      guard case .notRequested = state.leaveState else { return }
-      state.leaveState = .delivering
-      state.callbacks.append(messages.progress.wake)
-    }
+  /// Makes the next delivery show a step of the node's leave; call this under the engine's lock.
+  func collectLeaveStep() {
+    views.collectStatus(of: name)
     peerPublisher.recordChange()
+    state.withLock { $0.callbacks.append(messages.progress.wake) }
     needsDelivery.store(true, ordering: .sequentiallyConsistent)
-  }
-
-  /// Registers `promise` to receive the leave report.
-  ///
-  /// The promise receives nil if the node is closed before the leave finishes. This method returns
-  /// true for the first request only. The caller must then start the engine's leave, without
-  /// releasing the engine's lock in between.
-  func expectLeaveReport(_ promise: Promise<LeaveReport?>) -> Bool {
-    messages.setPhase(.left)
-    return state.withLock { state in
-      defer { needsDelivery.store(true, ordering: .sequentiallyConsistent) }
-      switch state.leaveState {
-      case _ where state.isClosed: state.callbacks.append { promise.fulfill(nil) }
-      case .done(let report): state.callbacks.append { promise.fulfill(report) }
-      case .inProgress(let promises): state.leaveState = .inProgress(promises + [promise])
-      case .notRequested, .delivering:
-        state.leaveState = .inProgress([promise])
-        views.collectStatus(of: name)
-        peerPublisher.recordChange()
-        state.callbacks.append(messages.progress.wake)
-        return true
-      }
-      return false
-    }
-  }
-
-  /// Marks the hub as closed so that no new wait starts; returns false if it was already closed.
-  func beginClosing() -> Bool {
-    state.withLock { state in
-      defer { state.isClosed = true }
-      return !state.isClosed
-    }
   }
 
   /// Ends all subscriptions and waits; call this after closing the runtime.
@@ -324,7 +230,6 @@ extension NodeHub {
       let last = state
       state.subscribers = ObjectList()
       state.callbacks = []
-      if case .inProgress = state.leaveState { state.leaveState = .notRequested }
       return last
     }
     for subscriber in last.subscribers { subscriber.finish() }
@@ -332,9 +237,7 @@ extension NodeHub {
     requests.end()
     messages.end()
     views.end()
-    if case .inProgress(let promises) = last.leaveState {
-      for promise in promises { promise.fulfill(nil) }
-    }
+    leaveWaiters.wake()
   }
 }
 

@@ -113,13 +113,12 @@ struct Departure: Sendable {
 
   /// Runs the last step.
   func notifyMembers() async throws(NodeError) -> LeaveReport {
-    let (name, promise) = (node.name, Promise<LeaveReport?>())
-    node.runtime.withEngine { engine, now in
-      if hub.expectLeaveReport(promise) { engine.leave(now: now) }
-    }
+    node.runtime.withEngine { hub.beginNotifying(&$0, now: $1) }
     hub.deliver()
-    let report = await promise.value { promise.fulfill(nil) }
-    guard let report else { throw Task.isCancelled ? .cancelled(name) : .closed(name) }
+    await hub.leaveWaiters.wait(for: hub.leaveReport != nil || hub.isClosed)
+    guard let report = hub.leaveReport else {
+      throw Task.isCancelled ? .cancelled(node.name) : .closed(node.name)
+    }
     return report
   }
 
