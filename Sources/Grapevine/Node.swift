@@ -57,7 +57,7 @@ public final class Node: Sendable {
   ///   `addressUnavailable`, `permissionDenied` or `systemFailure`. The error names the offending
   ///   value.
   public init(_ configuration: Configuration = Configuration()) throws(NodeError) {
-    let (configuration, trimmedSettings) = try configuration.validated()
+    let configuration = try configuration.validated()
     loop = if let shared = configuration.loop { shared } else { try Loop() }
     name = configuration.name ?? Self.randomName()
     zone = configuration.zone
@@ -119,7 +119,7 @@ public final class Node: Sendable {
       throw NodeError(error, value: configuration.bind)
     }
     try startBackgroundWork()
-    logStart(configuration, trimmedSettings)
+    logStart(configuration)
   }
 
   private func startBackgroundWork() throws(NodeError) {
@@ -138,10 +138,7 @@ public final class Node: Sendable {
     }
   }
 
-  private func logStart(
-    _ configuration: Configuration,
-    _ trimmedSettings: [(setting: String, given: String)]
-  ) {
+  private func logStart(_ configuration: Configuration) {
     log.write(
       .info,
       "started",
@@ -151,13 +148,6 @@ public final class Node: Sendable {
         "sealing": sealing?.mode.rawValue ?? "none",
       ]
     )
-    for (setting, given) in trimmedSettings {
-      log.write(
-        .warning,
-        "ignored white space around a setting",
-        ["setting": setting, "given": "“\(given)”"]
-      )
-    }
   }
 
   deinit {

@@ -89,16 +89,18 @@ extension VirtualCluster {
   ///
   /// - Parameters:
   ///   - name: The node's name, which must be unique.
+  ///   - zone: The node's zone; nil if it has none.
   ///   - configuration: The node's settings; nil for the cluster's default settings.
   ///   - seed: The name of the node to join. The new node keeps trying until that node answers.
   /// - Returns: The node.
   /// - Throws: ``VirtualClusterError`` with one of these codes:
-  ///   - `invalidValue` if the name or a setting is invalid.
+  ///   - `invalidValue` if the name, the zone or a setting is invalid.
   ///   - `nameInUse` if a node with this name was already started.
   ///   - `unknownNode` if `seed` names no node.
   @discardableResult
   public func start(
     _ name: String,
+    zone: String? = nil,
     configuration: GossipConfiguration? = nil,
     joining seed: String? = nil
   ) throws(VirtualClusterError) -> VirtualNode {
@@ -110,11 +112,13 @@ extension VirtualCluster {
     }
     var configuration = configuration ?? self.configuration
     do {
+      if let zone { try configuration.check(zone: zone) }
       try configuration.validate()
     } catch {
       throw VirtualClusterError(.invalidValue, "\(error)")
     }
-    // Trim the label, as a real node does.
+    // Trim the zone and the label, as a real node does.
+    if let zone { configuration.zone = zone.trimmed }
     configuration.label = configuration.label?.trimmed
     let seedIndex = try seed.map { seed throws(VirtualClusterError) in try self[seed].index }
     let index = simulation.add(name: name, configuration: configuration)
@@ -126,26 +130,6 @@ extension VirtualCluster {
       simulation.join(index, to: other)
     }
     return VirtualNode(name: name, index: index, cluster: self)
-  }
-
-  /// Starts a node in a zone, and is otherwise like ``start(_:configuration:joining:)``.
-  ///
-  /// - Throws: As that method, and with the code `invalidValue` if the zone's name is invalid.
-  @discardableResult
-  public func start(
-    _ name: String,
-    zone: String,
-    configuration: GossipConfiguration? = nil,
-    joining seed: String? = nil
-  ) throws(VirtualClusterError) -> VirtualNode {
-    var configuration = configuration ?? self.configuration
-    do {
-      try configuration.check(zone: zone)
-    } catch {
-      throw VirtualClusterError(.invalidValue, "\(error)")
-    }
-    configuration.zone = zone.trimmed
-    return try start(name, configuration: configuration, joining: seed)
   }
 
   func indices(of names: [String]) throws(VirtualClusterError) -> [Int] {

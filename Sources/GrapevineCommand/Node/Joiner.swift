@@ -17,7 +17,7 @@ struct Joiner: Sendable {
     /// A leaving process still has this node's name.
     case waitingForName
     case connected([String])
-    /// No refusal outweighs the first answer.
+    /// A seed has answered, and no refusal blocks the join.
     case accepted
     /// The node has a peer, but these addresses never answered.
     case unreached([AddressFailure])

@@ -18,7 +18,7 @@ extension LogRecord {
   /// The beginnings of the messages that need no action, or repeat a command's own events.
   private static let hidden: [String] = [
     "member is down", "could not join", "two live members", "another process has this name",
-    "a handler failed", "ignored white space",
+    "a handler failed",
   ]
 
   var needsAttention: Bool { level > .info && !Self.hidden.contains(where: message.hasPrefix) }

@@ -84,7 +84,7 @@ extension Engine {
     }
     if hello.purpose == .sync, hello.instance != node.instance, !node.hasCapacity(for: peer) {
       node.recordMemberRefused(peer)
-      // Older peers ignore the appended limit and retry, as they would with any busy node.
+      // The appended limit tells the peer that a retry is pointless.
       var refusal = [RefusalCode.busy.rawValue]
       refusal.appendVarint(UInt64(node.configuration.memberLimit))
       refuse(id, refusal)

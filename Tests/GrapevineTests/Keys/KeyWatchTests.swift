@@ -12,9 +12,6 @@ import Testing
     try b.set("port", "80")
     try await b.join([a.address.description])
     try await eventually("a has one") { a.text(of: "port", member: "b") == "80" }
-    #expect(a.liveMembers(withKeys: ["port"]).map(\.name) == ["b"])
-    #expect(a.liveMembers(withKeys: ["port", "role"]).isEmpty)
-    #expect(a.liveMembers(withKeys: []).map(\.name) == ["a", "b"])
     try b.set("role", "web")
     let member = try await ready
     #expect(member.id == b.id && member["role"] == Array("web".utf8))

@@ -5,15 +5,9 @@ import Testing
 /// Tests sloppy human input: names and labels read from files, comma-separated lists, and ports
 /// with an extra digit.
 @Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct TypedInputTests {
-  @Test func `A trailing line break in a name or label is ignored and logged`()
-    async throws
-  {
-    let sink = RecordingSink()
+  @Test func `A trailing line break in a name or label is ignored`() async throws {
     let a = try makeNode("a") { $0.gossip.label = "production" }
-    let b = try makeNode("b\n") {
-      $0.gossip.label = "production\r\n"
-      $0.logSink = sink
-    }
+    let b = try makeNode("b\n") { $0.gossip.label = "production\r\n" }
     #expect(b.id.name == "b")
     #expect(try await b.join([a.address.description]) == ["a"])
     try b.set("role", "web")
@@ -22,12 +16,6 @@ import Testing
     #expect(a.text(of: "role", member: "b\n") == "web")
     #expect(a.stateVersion(ofMember: "b\n") == 1 && a.member(named: "b\n")?.id == b.id)
     #expect(try await a.reachability(of: "b\n").id == b.id)
-    // Earlier versions keep the line break, so the trimming is logged.
-    try await eventually("it is told") { sink.records("ignored white space").count == 2 }
-    #expect(
-      sink.records("ignored white space").map { $0.fields.map(\.value) }
-        == [["name", #"“b\n”"#], ["gossip.label", #"“production\r\n”"#]]
-    )
   }
 
   @Test func `A name or label decoded from invalid UTF-8 is rejected`() {

@@ -1,17 +1,7 @@
 public import GrapevineCore
 
-/// Finds and waits for members that signal readiness by setting keys.
+/// Waits for members that signal readiness by setting keys.
 extension Node {
-  /// The live members that have a value for each of `keys`, sorted by name.
-  ///
-  /// Use it to find members that are ready: have each member set a key once it is ready. This node
-  /// is in the list if it has the keys.
-  ///
-  /// - Complexity: O(number of all members' entries).
-  public func liveMembers(withKeys keys: Set<String>) -> [Member] {
-    members.filter { $0.isLive && $0.has(keys) }
-  }
-
   /// Waits until the member `name` is live and has a value for each of `keys`.
   ///
   /// - Parameters:
@@ -65,7 +55,7 @@ extension Event {
     switch self {
     case .keySet(_, let entry) where !keys.contains(entry.key): false
     case .joined(let id), .up(let id), .keySet(let id, _), .replaced(_, by: let id):
-      id.name.trimmed.hasSameBytes(as: name.trimmed)
+      id.name.hasSameBytes(as: name.trimmed)
     default: false
     }
   }

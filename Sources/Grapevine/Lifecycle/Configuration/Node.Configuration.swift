@@ -284,27 +284,18 @@ extension Node.Configuration {
 
   /// Validates every setting, and trims white space around the name, the zone and the label.
   ///
-  /// Trimming makes a name read from a file equal to the same name typed elsewhere. `changes` lists
-  /// the trimmed settings with their original values.
-  func validated() throws(NodeError) -> (
-    Node.Configuration, changes: [(setting: String, given: String)]
-  ) {
+  /// Trimming makes a name read from a file equal to the same name typed elsewhere.
+  func validated() throws(NodeError) -> Node.Configuration {
     do {
       try validate()
     } catch {
       throw NodeError(error)
     }
     var configuration = self
-    var changes: [(setting: String, given: String)] = []
-    func trim(_ text: inout String?, _ setting: String) {
-      guard let given = text, !given.trimmed.hasSameBytes(as: given) else { return }
-      text = given.trimmed
-      changes.append((setting, given))
-    }
-    trim(&configuration.name, "name")
-    trim(&configuration.zone, "zone")
-    trim(&configuration.gossip.label, "gossip.label")
-    return (configuration, changes)
+    configuration.name = name?.trimmed
+    configuration.zone = zone?.trimmed
+    configuration.gossip.label = gossip.label?.trimmed
+    return configuration
   }
 
   /// Whether ``bind`` has only a port, and therefore binds all addresses.

@@ -2,7 +2,7 @@ import Glibc
 import GrapevineTransport
 
 extension Node {
-  /// A signal that ``withNode(_:leavingOn:drain:_:)`` can handle by leaving the cluster.
+  /// A signal that makes ``withNode(_:leavingOn:drain:stopTimeout:_:)`` leave the cluster.
   public struct Signal: Hashable, Sendable {
     private let number: CInt
 

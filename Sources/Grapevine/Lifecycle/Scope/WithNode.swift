@@ -52,31 +52,17 @@ public func withNode<Result>(
 ///     SIGINT stay ignored if the process ignores them, as under `nohup`.
 ///   - drain: How long the node keeps working after its announcement and its hand-over. A node that
 ///     is alone doesn't wait.
+///   - stopTimeout: One limit on the whole stop, from the signal or from the end of `body`; nil
+///     means no limit. When it expires, the node logs a warning, cancels all work, and leaves. The
+///     call then ends within half a second, even if `body` or a handler is still running.
 ///   - body: Uses the node.
-/// - Throws: The same errors as ``withNode(_:drain:_:)``. If `body` throws a cancellation error
-///   after a signal, the call returns normally.
+/// - Throws: The same errors as ``withNode(_:drain:_:)``, and `invalidChange` if `stopTimeout` is
+///   negative. If `body` throws a cancellation error after a signal, the call returns normally.
 public func withNode(
   _ configuration: Node.Configuration = Node.Configuration(),
   leavingOn signals: Set<Node.Signal>,
   drain: Duration = .seconds(1),
-  @_inheritActorContext _ body: sending @escaping @isolated(any) (Node) async throws -> Void
-) async throws {
-  try await withNode(configuration, leavingOn: signals, drain: drain, stopTimeout: nil, body)
-}
-
-/// Runs a service as ``withNode(_:leavingOn:drain:_:)`` does, with one limit on the whole stop.
-///
-/// `stopTimeout` counts from the signal, or from the end of `body`; nil means no limit. When it
-/// expires, the node logs a warning, cancels all work, and leaves. The call then ends within half a
-/// second, even if `body` or a handler is still running.
-///
-/// - Throws: The same errors as ``withNode(_:leavingOn:drain:_:)``, and `invalidChange` if
-///   `stopTimeout` is negative.
-public func withNode(
-  _ configuration: Node.Configuration = Node.Configuration(),
-  leavingOn signals: Set<Node.Signal>,
-  drain: Duration = .seconds(1),
-  stopTimeout: Duration?,
+  stopTimeout: Duration? = nil,
   @_inheritActorContext _ body: sending @escaping @isolated(any) (Node) async throws -> Void
 ) async throws {
   if let stopTimeout, stopTimeout < .zero {
