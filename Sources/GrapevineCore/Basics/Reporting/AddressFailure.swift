@@ -1,5 +1,3 @@
-public import GrapevineCore
-
 /// Why `join` failed for one of its addresses.
 public struct AddressFailure: Sendable, Hashable {
   /// The address as given.
@@ -8,8 +6,8 @@ public struct AddressFailure: Sendable, Hashable {
   public let endpoint: Endpoint?
   /// What went wrong.
   public let reason: Reason
-  /// The ``/GrapevineCore/GossipConfiguration/memberLimit`` that was reached, on the remote node or
-  /// on this one; nil if the failure has another reason.
+  /// The ``GossipConfiguration/memberLimit`` that was reached, on the remote node or on this one;
+  /// nil if the failure has another reason.
   public let memberLimit: Int?
 
   /// What went wrong with an address.
@@ -37,7 +35,7 @@ extension AddressFailure: CustomStringConvertible {
   public var description: String { "\(addressText): \(reasonText)".printable }
 
   /// The reason as text, including the limit that was reached or the address's syntax error.
-  var reasonText: String {
+  package var reasonText: String {
     if let memberLimit {
       return "there is no room for another member: gossip.memberLimit is \(memberLimit)"
     }
@@ -48,7 +46,7 @@ extension AddressFailure: CustomStringConvertible {
   }
 
   /// The address, followed by the endpoint if it differs; quoted if the address is blank.
-  var addressText: String {
+  package var addressText: String {
     let text = address.trimmed
     guard !text.isEmpty else { return "“\(address)”" }
     guard let endpoint, endpoint.description != text else { return text }

@@ -1,11 +1,9 @@
-import GrapevineCore
-
 /// An error for an address that is malformed or not allowed in its context.
-struct AddressProblem: Error {
+package struct AddressProblem: Error {
   /// The problem and the expected form, such as `the port is 65536: it must be at most 65535`.
-  let description: String
+  package let description: String
 
-  init(_ description: String) {
+  package init(_ description: String) {
     self.description = description.printable
   }
 }
@@ -13,20 +11,20 @@ struct AddressProblem: Error {
 /// Parses a user-supplied address into host and port.
 ///
 /// All address input goes through this parser, so that error messages are the same everywhere.
-struct AddressText {
-  enum Host {
+package struct AddressText {
+  package enum Host {
     /// An IP address, with port 0.
     case address(Endpoint)
     case name(String)
   }
 
   /// The host; nil if the text has only a port, as in `:7000`.
-  let host: Host?
+  package let host: Host?
   /// The port; nil if the text has only a host.
-  let port: UInt16?
+  package let port: UInt16?
 
   /// Parses `text`, ignoring surrounding white space.
-  init(_ text: String) throws(AddressProblem) {
+  package init(_ text: String) throws(AddressProblem) {
     let text = text.trimmed
     guard !text.isEmpty else {
       throw AddressProblem("it is empty: it must be an address, such as 10.0.0.7:7000")

@@ -1,5 +1,3 @@
-package import GrapevineCore
-
 /// The results of joining one address, which may resolve to several endpoints.
 package struct JoinAttempt: Sendable {
   let address: String
@@ -8,12 +6,12 @@ package struct JoinAttempt: Sendable {
   /// Whether any endpoint of the address is this node itself.
   private(set) var hasReachedSelf = false
 
-  init(address: String) {
+  package init(address: String) {
     self.address = address
   }
 
   /// Records the outcome for one endpoint; `isLate` is true if the deadline had already passed.
-  mutating func add(_ outcome: JoinOutcome, of endpoint: Endpoint, isLate: Bool) {
+  package mutating func add(_ outcome: JoinOutcome, of endpoint: Endpoint, isLate: Bool) {
     switch outcome {
     case .joined(let id): joined.append(id)
     case .isSelf: hasReachedSelf = true
@@ -24,7 +22,7 @@ package struct JoinAttempt: Sendable {
     }
   }
 
-  mutating func recordFailure(
+  package mutating func recordFailure(
     _ endpoint: Endpoint?,
     _ reason: AddressFailure.Reason,
     memberLimit: Int? = nil

@@ -1,5 +1,3 @@
-package import GrapevineCore
-
 /// The parsed address of another node: an IP endpoint, or a host name with a port.
 package enum PeerAddress: Hashable, Sendable {
   case endpoint(Endpoint)
@@ -32,7 +30,7 @@ package enum PeerAddress: Hashable, Sendable {
   }
 
   /// Parses an address like ``init(_:defaultPort:)``, but throws an error that explains a failure.
-  static func parse(
+  package static func parse(
     _ text: String,
     defaultPort: UInt16
   ) throws(AddressProblem) -> PeerAddress {
