@@ -43,7 +43,6 @@ public final class Node: Sendable {
   let services: Locked<ObjectList<LockRing>> = Locked(ObjectList())
   package let loop: Loop
   let log: NodeLog
-  let seedRefresher: SeedRefresher
   let watcherQueueLimit: Int
   let watcherQueueByteLimit: Int
   let sealing: NodeSealing?
@@ -64,15 +63,6 @@ public final class Node: Sendable {
     watcherQueueLimit = configuration.watcherQueueLimit
     watcherQueueByteLimit = configuration.watcherQueueByteLimit
     log = NodeLog(sink: configuration.logSink, node: name, thread: loop.logThread)
-    seedRefresher = SeedRefresher(
-      seeds: configuration.seeds,
-      seedAddresses: configuration.seedAddresses,
-      maximumInterval: configuration.seedInterval,
-      minimumInterval: configuration.gossip.interval,
-      nameLimit: configuration.gossip.seedLimit,
-      resolver: loop.resolver,
-      log: log
-    )
     let journal = configuration.statusPage.isOn ? ChangeJournal() : nil
     statusRoutes = journal.map { StatusRoutes(journal: $0, isReady: configuration.isReady) }
     hub = NodeHub(
@@ -80,10 +70,9 @@ public final class Node: Sendable {
       log: log,
       peerPublisher: peerPublisher,
       journal: journal,
-      tracer: configuration.callTracer
-    ) { [seedRefresher] in
-      seedRefresher.handlePeerLoss()
-    }
+      tracer: configuration.callTracer,
+      joins: JoinDriver(seeds: configuration.seeds, resolver: loop.resolver, log: log)
+    )
     let id = MemberID(
       name: name,
       generation: configuration.generation ?? WallClock.millisecondsSince1970()
@@ -106,9 +95,7 @@ public final class Node: Sendable {
       sealing: sealing
     )
     hub.messages.start(runtime: runtime, loop: loop)
-    if seedRefresher.hasSeeds || configuration.joinsAtStart {
-      runtime.withEngine { $0.beginSearch(heedsRefusals: configuration.joinsAtStart, now: $1) }
-    }
+    startJoining(configuration)
     if journal != nil { runtime.withEngine { engine, _ in engine.enableDetails() } }
     do {
       if configuration.statusPage.isOnGossipPort {
@@ -118,23 +105,25 @@ public final class Node: Sendable {
     } catch {
       throw NodeError(error, value: configuration.bind)
     }
-    try startBackgroundWork()
+    startBackgroundWork()
     logStart(configuration)
   }
 
-  private func startBackgroundWork() throws(NodeError) {
+  private func startJoining(_ configuration: Configuration) {
+    var seeds = SeedSettings(addresses: configuration.seedAddresses)
+    (seeds.hasSource, seeds.interval) = (configuration.seeds != nil, configuration.seedInterval)
+    seeds.boundEndpoint = runtime.boundEndpoint
+    hub.joins.start(runtime)
+    runtime.withEngine { $0.start(seeds: seeds, joinsAtStart: configuration.joinsAtStart, now: $1) }
+  }
+
+  private func startBackgroundWork() {
     peerPublisher.start(runtime: runtime, thread: loop.delivery)
     observeSealingKeys()
     if let rings = hub.rings {
       Task { [runtime, hub, peerPublisher, loop] in
         await rings.follow(runtime, hub, peerPublisher, on: loop)
       }
-    }
-    do {
-      try seedRefresher.start(runtime: runtime, hub: hub)
-    } catch {
-      stop()
-      throw NodeError(error, value: name)
     }
   }
 

@@ -21,13 +21,13 @@ final class NodeHub: Sendable {
   private let needsDelivery = Atomic(false)
   private let drainOverruns = Atomic(0)
   private let name: String
-  private let onPeerLost: @Sendable () -> Void
   /// How far the node has come in leaving or closing; no other lock is acquired under this one.
   let lifecycle: Locked<Lifecycle> = Locked(Lifecycle())
   /// Tasks that wait for the leave to finish.
   let leaveWaiters: Waiters = Waiters()
   let log: NodeLog
   let requests: RequestTable
+  let joins: JoinDriver
   let messages: MessageRouter
   let views = ViewRouter()
   let failures: FailureLog
@@ -45,15 +45,13 @@ final class NodeHub: Sendable {
   private let peerPublisher: PeerPublisher
 
   /// Creates the hub of the node `name`.
-  ///
-  /// `onPeerLost` is called, outside all locks, when a peer leaves, goes down or expires.
   init(
     name: String,
     log: NodeLog,
     peerPublisher: PeerPublisher,
     journal: ChangeJournal?,
     tracer: (any CallTracer)?,
-    onPeerLost: @escaping @Sendable () -> Void
+    joins: JoinDriver
   ) {
     self.name = name
     self.log = log
@@ -70,7 +68,7 @@ final class NodeHub: Sendable {
       failures: failures,
       peerPublisher: peerPublisher
     )
-    self.onPeerLost = onPeerLost
+    self.joins = joins
   }
 
   /// The number of watchers and event streams.
@@ -113,9 +111,10 @@ extension NodeHub: NodeRuntimeDelegate {
       case .member(let event):
         for case let subscriber? in state.subscribers.slots { subscriber.queue.append(event) }
         views.collect(event)
-        if event.mayRemovePeer { state.callbacks.append(onPeerLost) }
         if event.mayChangePeers { peerPublisher.recordChange() }
-      case .joinFinished(let ticket, _): requests.report(event, on: .join(ticket))
+      case .joining(let action):
+        joins.collect(action)
+        state.callbacks.append { [joins] in joins.perform(action) }
       case .replicationFinished(let ticket, _): requests.report(event, on: .replication(ticket))
       case .reachabilityChecked(let ticket, _): requests.report(event, on: .reachability(ticket))
       case .lockGranted(let id, _), .lockLost(let id, _), .lockQueued(let id):
@@ -142,7 +141,7 @@ extension NodeHub: NodeRuntimeDelegate {
       case .detail(.leaseRenewed): state.callbacks.append(leaseWaiters.wake)
       case .peerChanged, .moved: peerPublisher.recordChange()
       case .answersByStreamOnly, .wasPaused, .stateRefused, .addressShared, .heardButNotReached,
-        .damped, .detail, .message:
+        .damped, .detail, .message, .joinFinished:
         break
       }
     }
@@ -247,14 +246,6 @@ extension Event {
     switch self {
     case .joined, .leaving, .left, .down, .up, .replaced: true
     case .expired, .keySet, .keyDeleted, .nameConflict: false
-    }
-  }
-
-  /// Whether the event can reduce the number of live peers.
-  fileprivate var mayRemovePeer: Bool {
-    switch self {
-    case .left, .down, .expired: true
-    case .joined, .leaving, .up, .keySet, .keyDeleted, .replaced, .nameConflict: false
     }
   }
 }

@@ -78,6 +78,7 @@ extension Simulation {
     case .message:
       eventHandler?(observed)
       return
+    case .joining(let action): perform(action, at: node)
     case .generationRaised(let id): recordIdentityChange(node, to: id)
     case .superseded:
       nodes[node].isSuperseded = true

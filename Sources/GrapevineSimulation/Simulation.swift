@@ -28,6 +28,8 @@ package final class Simulation {
   package var injectedFaultSites: [InjectedFaults.Site] = []
   /// Called with each event that an engine emits.
   package var eventHandler: ((ObservedEvent) -> Void)?
+  /// Returns the addresses of a host name as a node sees them; none if the name doesn't resolve.
+  package var nameService: ((_ host: String, _ node: Int) -> [Endpoint])?
   /// The maximum number of events logged per node; older events are dropped and counted.
   package var eventLogLimit = 4_096
 

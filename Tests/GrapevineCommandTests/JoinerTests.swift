@@ -79,10 +79,10 @@ import Testing
       try makeNode(at: $0, findingAll: places, label: $0 == places[2] ? "new" : "old")
     }
     defer { for node in nodes { node.close() } }
-    for node in nodes.prefix(2) { node.addSeeds(["pods.test"]) }
-    while nodes.prefix(2).contains(where: { $0.searchObstacle != .refused }) {
-      for node in nodes.prefix(2) { _ = try await node.tryToJoin(["pods.test"]) }
-    }
+    // Both must have the refusing node as a seed before either greets the other.
+    for node in nodes.prefix(2) { _ = try? await node.join([places[2].description]) }
+    for node in nodes.prefix(2) { try await node.join(["pods.test"]) }
+    #expect(nodes.prefix(2).allSatisfy { $0.searchObstacle == .refused })
     let outcome = await makeJoining(nodes[0], limit: .seconds(1)).run()
     guard case .failed = outcome, nodes[0].liveMemberCount == 2 else {
       Issue.record("it is \(outcome)")

@@ -3,7 +3,6 @@ import GrapevineTransport
 
 /// An asynchronous engine operation whose result arrives later as an event.
 enum EngineRequest: Hashable, Sendable {
-  case join(JoinTicket)
   case replication(ReplicationTicket)
   case reachability(ReachabilityTicket)
   case lock(LockID)
@@ -141,7 +140,6 @@ extension RequestTable {
 extension Engine {
   fileprivate mutating func cancel(_ request: EngineRequest, now: Instant) {
     switch request {
-    case .join(let ticket): cancelJoin(ticket, now: now)
     case .replication(let ticket): cancelReplicationWait(ticket, now: now)
     case .reachability(let ticket): cancelReachabilityCheck(ticket, now: now)
     case .lock(let id): releaseLock(id, now: now)

@@ -47,7 +47,7 @@ extension Engine {
     )
     guard MemberKey(peer) == section.key else { throw .malformed }
     node.streams.identify(peer, hello.purpose, on: id)
-    if section.key != node.key { joins.search.recordHello(section, now: node.clock) }
+    if section.key != node.key { joins.joining.handleHello(section, now: node.clock) }
     if let port {
       handleLivenessHello(section.key, from: UInt16(truncatingIfNeeded: port), session)
     } else if isInbound {

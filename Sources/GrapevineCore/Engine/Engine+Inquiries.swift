@@ -9,7 +9,7 @@ extension Engine {
   mutating func addToPendingRequests(_ key: MemberKey, isReturning: Bool) {
     locks.add(key, isReturning: isReturning, isJoining: !joins.pending.isEmpty, &node)
     queries.replication.addMember(key)
-    joins.search.scheduleReview(at: node.clock)
+    joins.joining.handleNewPeer(now: node.clock)
   }
 
   mutating func handleRequest(

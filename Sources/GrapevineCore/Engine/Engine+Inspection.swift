@@ -37,11 +37,6 @@ extension Engine {
   /// The leaving process for whose name this node has had to wait.
   package var predecessor: MemberKey? { names.predecessor }
 
-  /// How long ago a join last had to wait for a leaving process with this node's name.
-  package func timeSinceWaitForName(now: Instant) -> Duration? {
-    names.waitedAt.map { Duration(now.since($0)) }
-  }
-
   package var replicationWaitCount: Int { queries.replication.waits.count }
   /// The number of name takeovers that are being tracked.
   package var takeoverCount: Int { names.takeovers.count }

@@ -1,5 +1,5 @@
-// The entry points for user requests: key updates, seeds, joins, replication waits and
-// reachability checks.
+// The entry points for user requests: key updates, seeds, replication waits and reachability
+// checks.
 extension Engine {
   /// Applies all changes atomically with consecutive versions, and returns the new version.
   ///
@@ -68,38 +68,6 @@ extension Engine {
   package mutating func removeSeeds(_ endpoints: Set<Endpoint>, now: Instant) {
     tick(now)
     heartbeats.removeSeeds(where: endpoints.contains)
-  }
-
-  /// Starts joining the node at `target`; an event reports the outcome.
-  ///
-  /// The address is remembered as a seed.
-  package mutating func join(_ target: Endpoint, now: Instant) -> JoinTicket {
-    tick(now)
-    let ticket = JoinTicket(rawValue: node.outbox.nextTicket())
-    switch node.phase {
-    case .left:
-      node.emit(.joinFinished(ticket, .failed(.closed)))
-    case .superseded(let competitor):
-      node.emit(.joinFinished(ticket, .failed(.nameTaken(by: competitor, at: target))))
-    case .active where target == node.endpoint:
-      node.emit(.joinFinished(ticket, .isSelf))
-    case .active where joins.pending.count >= node.configuration.joinLimit:
-      node.emit(.joinFinished(ticket, .failed(.busy)))
-    case .active:
-      addSeeds([target], now: now)
-      joins.begin(ticket, target, &node)
-    }
-    return ticket
-  }
-
-  /// Cancels an unfinished join, whose outcome becomes `.failed(.closed)`.
-  package mutating func cancelJoin(_ ticket: JoinTicket, now: Instant) {
-    tick(now)
-    for session in node.streams where session.owner == .join(ticket) {
-      node.streams.close(session.id, .abort)
-      replication.endSync(on: session.id)
-    }
-    joins.finish(ticket, .failed(.closed), &node)
   }
 }
 

@@ -75,11 +75,10 @@ extension Engine {
   package mutating func advance(to now: Instant) {
     tick(now)
     expireStreams()
-    if !joins.pending.isEmpty { joins.advance(&node) }
-    // Any step below may free a stream that a join is waiting for.
-    defer { if !joins.pending.isEmpty { joins.advance(&node) } }
+    advanceJoins()
+    // Any step below may free a stream that a join is waiting for, or end a join.
+    defer { advanceJoins() }
     guard !node.isSuperseded else { return }
-    if node.clock >= joins.search.dueAt { advanceSearch() }
     names.advanceCheck(&node)
     while let result = names.nextTakeoverResult(&node) { self.completeTakeover(result) }
     if node.clock >= state.nextDue {
@@ -122,13 +121,13 @@ extension Engine {
 
   @inline(__always)
   private var earliestDeadline: Instant {
-    var deadline = streamDeadline
+    var deadline = min(streamDeadline, joins.joining.nextDue(node))
     if !joins.pending.isEmpty {
       let limit = node.configuration.joinStreamLimit
       deadline = min(deadline, joins.nextDue(node.streams, streamLimit: limit))
     }
     guard !node.isSuperseded else { return deadline }
-    deadline = min(deadline, min(heartbeats.nextDue, joins.search.dueAt))
+    deadline = min(deadline, heartbeats.nextDue)
     deadline = min(deadline, min(names.nextDue, messaging.nextDue))
     deadline = min(deadline, min(detector.nextDue, statuses.pending.dueAt))
     deadline = min(deadline, replication.nextDue)

@@ -102,6 +102,7 @@ extension Trace {
   private static func describe(_ event: EngineEvent) -> (kind: String, text: String) {
     switch event {
     case .member(let event): ("member", "\(event)")
+    case .joining(let action): ("join", "\(action)")
     case .joinFinished(let ticket, .joined(let id)): ("join", "\(ticket.rawValue): joined \(id)")
     case .joinFinished(let ticket, .isSelf): ("join", "\(ticket.rawValue): own address")
     case .joinFinished(let ticket, .failed(let reason)): ("join", "\(ticket.rawValue): \(reason)")

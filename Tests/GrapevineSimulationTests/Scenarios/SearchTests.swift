@@ -24,19 +24,16 @@ import Testing
         stops, foreign.contains(node) ? "other" : nil
       )
       simulation.add(name: "node-\(node)", configuration: configuration)
-      if !seeds[node].isEmpty {
-        simulation.mutate(node) { $0.beginSearch(heedsRefusals: heeds, now: $1) }
-      }
     }
     for node in silent { simulation.pause(node) }
-    for node in seeds.indices where !silent.contains(node) { lookUp(seeds[node], at: node) }
+    for node in seeds.indices where !seeds[node].isEmpty {
+      simulation.start(node, seeds: addresses(seeds[node]), joinsAtStart: heeds)
+    }
     try simulation.run(for: .seconds(5))
   }
 
-  private func lookUp(_ seeds: [Int], at node: Int, isComplete: Bool = true) {
-    let endpoints = seeds.map(simulation.endpoint(of:))
-    simulation.mutate(node) { $0.setSeeds(endpoints, isComplete: isComplete, now: $1) }
-    for seed in seeds { simulation.join(node, to: seed) }
+  private func addresses(_ nodes: [Int]) -> [String] {
+    nodes.map { "\(simulation.endpoint(of: $0))" }
   }
 
   private var obstacles: [SearchObstacle?] {
@@ -54,7 +51,8 @@ import Testing
     try simulation.run(for: .seconds(40))
     #expect(obstacles == [nil, nil, .unlisted])
     #expect((0..<3).filter { simulation.read($0) { $0.canAcquireLocks(now: $1) } } == [0, 1])
-    lookUp([2], at: 2, isComplete: false)
+    let more = addresses([2]) + ["unknown.test"]
+    simulation.mutate(2) { _ = $0.beginJoinCall(more, .once, timeout: nil, now: $1) }
     try simulation.run(for: .seconds(5))
     #expect(obstacles == [nil, nil, .unresolved])
   }
@@ -78,8 +76,7 @@ import Testing
 
   @Test func `a visitor without the setting ends no search`() throws {
     try start([[1], [0]])
-    simulation.mutate(simulation.add(name: "visitor")) { $0.beginSearch(now: $1) }
-    lookUp([0], at: 2)
+    simulation.start(simulation.add(name: "visitor"), seeds: addresses([0]))
     try simulation.run(for: .seconds(10))
     #expect(obstacles == [.unlisted, .unlisted, .unlisted])
   }
@@ -90,8 +87,7 @@ import Testing
     try simulation.run(for: .seconds(20))
     simulation.crash(0, .process)
     simulation.restart(0, generation: 2)
-    simulation.mutate(0) { $0.beginSearch(now: $1) }
-    lookUp([0, 1], at: 0)
+    simulation.start(0, seeds: addresses([0, 1]))
     try simulation.run(for: .seconds(40))
     #expect(obstacles == [.blockedPeer, nil])
   }

@@ -161,7 +161,7 @@ extension Ledger {
       .stateRefused,
       .answersByStreamOnly, .wasPaused, .peerChanged, .lockGranted, .lockLost, .lockQueued, .detail,
       .message, .moved,
-      .addressShared, .heardButNotReached, .damped:
+      .addressShared, .heardButNotReached, .damped, .joining:
       break
     }
   }

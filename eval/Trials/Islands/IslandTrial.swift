@@ -40,6 +40,7 @@ package final class IslandTrial {
   /// Runs the trial, and throws its first violation.
   package func run() throws(Violation) -> HandOverTrial.Report {
     simulation.eventHandler = { [unowned self] in handle($0.event, at: $0.node) }
+    simulation.nameService = { [unowned self] _, node in lookUpSeeds(at: node) }
     defer { simulation.releaseScheduledActions() }
     try startCold()
     for _ in 0..<2 { try runEpisode() }
@@ -77,16 +78,7 @@ package final class IslandTrial {
     }
   }
 
-  func run(for duration: Duration) throws(Violation) {
-    let end = simulation.now + duration
-    while simulation.now < end {
-      let listed = allHosts.filter { !isDNSDown && $0.listing.contains(simulation.now) }
-      for host in hosts {
-        host.refreshSeeds(listed: listed.map { $0.nodes[0] }, cacheTime: cacheTime)
-      }
-      try simulation.run(until: min(end, simulation.now + Duration.milliseconds(500)))
-    }
-  }
+  func run(for duration: Duration) throws(Violation) { try simulation.run(for: duration) }
 
   func violation(_ guarantee: Guarantee, _ detail: String) -> Violation {
     Violation(
@@ -101,9 +93,14 @@ package final class IslandTrial {
     )
   }
 
+  private func lookUpSeeds(at node: Int) -> [Endpoint] {
+    let listed = allHosts.filter { !isDNSDown && $0.listing.contains(simulation.now) }
+    let host = allHosts.first { $0.nodes.contains(node) }
+    return host?.lookUp(listed: listed.map { $0.nodes[0] }, cacheTime: cacheTime) ?? []
+  }
+
   private func handle(_ event: EngineEvent, at node: Int) {
     workers.first { $0.node == node }?.handle(event)
-    for host in allHosts { host.handle(event, at: node) }
     if case .lockLost = event { report.losses += 1 }
     guard case .lockGranted = event, stopsInMinority, !allowsTwoLeaders,
       leaders.contains(where: { $0 != node })

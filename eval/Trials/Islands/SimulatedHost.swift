@@ -7,11 +7,7 @@ final class SimulatedHost {
   /// When DNS lists the host.
   var listing: Range<Instant>
   private let simulation: Simulation
-  /// Whether the other members have only the first one as their seed.
-  private let joinsLocally: Bool
   private var cache: (seeds: [Int], expiresAt: Instant) = ([], .zero)
-  private var nextLookUpAt: Instant = .zero
-  private var openJoins: [(node: Int, seed: Int, ticket: JoinTicket)] = []
 
   init(
     memberCount: Int,
@@ -20,7 +16,7 @@ final class SimulatedHost {
     _ random: inout Xoshiro256
   ) {
     self.simulation = simulation
-    joinsLocally = random.chance(1, outOf: 3)
+    let joinsLocally = random.chance(1, outOf: 3)
     listing = (simulation.now + Duration.milliseconds(random.below(10_000)))..<Instant.never
     nodes = (0..<memberCount).map { _ in
       simulation.add(
@@ -29,32 +25,18 @@ final class SimulatedHost {
         configuration: configuration
       )
     }
-    for node in nodes { simulation.mutate(node) { $0.beginSearch(now: $1) } }
+    for node in nodes {
+      // On some hosts, the other members have only the first one as their seed.
+      let isLocal = joinsLocally && node != nodes[0]
+      simulation.start(node, seeds: [isLocal ? "\(simulation.endpoint(of: nodes[0]))" : "seeds"])
+    }
   }
 
   var isRunning: Bool { nodes.contains(where: simulation.isMember) }
 
-  /// Does the job of the library's thread for seeds; `listed` is empty if the name doesn't resolve.
-  func refreshSeeds(listed: [Int], cacheTime: Duration) {
-    guard simulation.now >= nextLookUpAt else { return }
-    nextLookUpAt = simulation.now + Duration.seconds(2)
+  /// Returns the host's cached answer for the seeds' name, which is `listed` if that has expired.
+  func lookUp(listed: [Int], cacheTime: Duration) -> [Endpoint] {
     if simulation.now >= cache.expiresAt { cache = (listed, simulation.now + cacheTime) }
-    for node in nodes where simulation.isMember(node) {
-      let seeds = joinsLocally && node != nodes[0] ? [nodes[0]] : cache.seeds
-      let endpoints = seeds.map(simulation.endpoint(of:))
-      simulation.mutate(node) { $0.setSeeds(endpoints, isComplete: !seeds.isEmpty, now: $1) }
-      let live = simulation.read(node) { $0.memberSummaries(now: $1) }.filter(\.isLive).map(
-        \.address
-      )
-      for seed in seeds where !live.contains(simulation.endpoint(of: seed)) {
-        guard !openJoins.contains(where: { ($0.node, $0.seed) == (node, seed) }) else { continue }
-        openJoins.append((node, seed, simulation.join(node, to: seed)))
-      }
-    }
-  }
-
-  func handle(_ event: EngineEvent, at node: Int) {
-    guard case .joinFinished(let ticket, _) = event else { return }
-    openJoins.removeAll { $0.node == node && $0.ticket == ticket }
+    return cache.seeds.map(simulation.endpoint(of:))
   }
 }

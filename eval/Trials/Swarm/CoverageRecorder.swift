@@ -121,7 +121,7 @@ final class CoverageRecorder {
     case .member, .joinFinished, .reachabilityChecked, .stateRefused, .wasPaused, .peerChanged,
       .lockGranted, .lockLost, .lockQueued, .detail, .message, .moved, .addressShared,
       .heardButNotReached,
-      .damped:
+      .damped, .joining:
       break
     }
   }

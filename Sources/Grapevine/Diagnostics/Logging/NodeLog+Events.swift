@@ -9,7 +9,7 @@ extension NodeLog {
     case .joinFinished(_, .joined(let id)): append(.info, "joined", ["through": "\(id)"])
     case .joinFinished(_, .isSelf): append(.debug, "an address led to this node itself", [:])
     // The caller that started the join logs the failure, because it knows the address.
-    case .joinFinished(_, .failed), .joinFinished(_, .full): break
+    case .joinFinished(_, .failed), .joinFinished(_, .full), .joining: break
     case .leaveFinished(let asked, let acknowledged):
       append(.info, "left", ["asked": "\(asked.count)", "acknowledged": "\(acknowledged.count)"])
     case .replicationFinished(_, let missing):

@@ -68,7 +68,7 @@ struct StatusRoutes: Sendable {
   private func notReadyReason(_ node: Node) -> String? {
     guard node.status == .active else { return "the node has left or stopped" }
     guard !node.localMember.isLeaving else { return "the node is about to leave" }
-    guard node.seedRefresher.firstContact.isOver else { return "the node is still joining" }
+    guard !node.isInFirstContact else { return "the node is still joining" }
     if node.runtime.inspectEngine({ engine, _ in engine.configuration.stopsInMinority }) {
       switch node.connectivity {
       case .searching:

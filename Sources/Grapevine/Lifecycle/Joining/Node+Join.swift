@@ -4,7 +4,7 @@ import GrapevineTransport
 /// Joins a cluster, and decides whether failed addresses are an error or only a warning.
 extension Node {
   /// How long ``join(_:timeout:)`` waits for the other addresses after its first success: 400 ms.
-  public static var joinGracePeriod: Duration { .milliseconds(400) }
+  public static var joinGracePeriod: Duration { Engine.joinGracePeriod }
 
   /// Joins the nodes at `addresses` and returns their names.
   ///
@@ -41,20 +41,23 @@ extension Node {
     _ addresses: [String],
     timeout: Duration? = nil
   ) async throws(NodeError) -> [String] {
-    let attempts = try await tryToJoin(addresses, timeout: timeout)
-    let joined = attempts.joinedNames
-    let failures = attempts.flatMap(\.failures)
-    let isFirst = attempts.suggestsFirstNode
-    if isFirst, !failures.isEmpty, hub.status == .active, !Task.isCancelled, liveMemberCount == 1 {
-      log.reportAlone(failures)
+    try checkMayJoin()
+    let result = await hub.joins.join(addresses, .once, timeout: timeout)
+    var (joined, failures): ([String], [AddressFailure]) = ([], [])
+    switch result {
+    case .alone(let unanswered)
+    where !unanswered.isEmpty && status == .active && !Task.isCancelled && liveMemberCount == 1:
+      log.reportAlone(unanswered)
       return []
+    case .connected(let names, let others): (joined, failures) = (names, others)
+    case .alone(let all), .failed(let all): failures = all
+    case .ended: throw .closed(name)
     }
     for failure in failures { log.write(.warning, failure) }
     guard !Task.isCancelled else { throw .cancelled(name) }
-    guard joined.isEmpty else { return joined }
-    guard !failures.isEmpty else { return [] }
+    guard joined.isEmpty, !failures.isEmpty else { return joined }
     try checkMayJoin()
-    guard !isFirst else { return [] }
+    guard case .failed = result else { return [] }
     let isNameTaken = failures.contains { failure in
       if case .notJoined(.nameTaken) = failure.reason { true } else { false }
     }
@@ -65,5 +68,25 @@ extension Node {
         + (isNameTaken ? " by \(id) at \(address)" : ""),
       failures: failures
     )
+  }
+
+  /// Waits until the node has tried its seeds once, so that its views show the cluster.
+  ///
+  /// The call returns when every seed has answered or failed. Once one seed has answered, the
+  /// others get ``joinGracePeriod``. It also covers a first ``join(_:timeout:)`` that is in
+  /// progress. If no seed answers, the call returns normally, and the node keeps trying them.
+  ///
+  /// - Throws: ``NodeError`` with one of these codes:
+  ///   - `left`, `nameTaken` or `closed` if the node is no longer active.
+  ///   - `cancelled` if the task was cancelled.
+  public func waitForSeeds() async throws(NodeError) {
+    await hub.joins.waiters.wait(for: !isInFirstContact || hub.isClosed)
+    guard !Task.isCancelled else { throw .cancelled(name) }
+    try hub.checkActive(name)
+  }
+
+  private func checkMayJoin() throws(NodeError) {
+    guard !hub.isClosed else { throw .closed(name) }
+    guard !hub.isLeaving else { throw .left(name) }
   }
 }

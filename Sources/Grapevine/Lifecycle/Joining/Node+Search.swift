@@ -9,25 +9,30 @@ extension Node {
     runtime.inspectEngine { engine, _ in engine.searchObstacle }
   }
 
-  /// How long ago a join last had to wait for a leaving process with this node's name.
-  package var timeSinceWaitForName: Duration? {
-    runtime.inspectEngine { engine, now in engine.timeSinceWaitForName(now: now) }
-  }
+  /// Whether the node's first seeds or its first join have yet to answer or fail.
+  var isInFirstContact: Bool { runtime.inspectEngine { engine, _ in engine.isInFirstContact } }
 
-  /// The last failure of each seed, while the node is alone.
-  package var seedFailures: [AddressFailure] { seedRefresher.failures }
+  /// The last failure of each seed.
+  package var seedFailures: [AddressFailure] {
+    runtime.inspectEngine { engine, _ in engine.seedFailures }
+  }
 
   /// Keeps this node out of the count that decides who is in a minority.
   package func becomeVisitor() { runtime.withEngine { $0.becomeVisitor(now: $1) } }
 
-  /// Makes addresses seeds, which the caller then joins.
-  package func addSeeds(_ addresses: [String]) { seedRefresher.add(addresses, runtime) }
+  /// Joins `addresses` in `mode`, and passes each step of the progress to `report`.
+  package func join(
+    _ addresses: [String],
+    _ mode: JoinMode,
+    timeout: Duration,
+    report: (JoinProgress) -> Void
+  ) async -> JoinResult {
+    let result = await hub.joins.join(addresses, mode, timeout: timeout, report: report)
+    return status == .active ? result : .ended
+  }
 
   /// Waits until the node has found or founded its cluster, and returns whether it has.
-  package func waitForCluster(atMost limit: Duration? = nil) async -> Bool {
-    if let limit, connectivity == .searching {
-      return await loop.run(atMost: limit) { await self.waitForCluster() }
-    }
+  package func waitForCluster() async -> Bool {
     while case let count = peerPublisher.changeCount, connectivity == .searching {
       guard status == .active, !Task.isCancelled else { return false }
       await peerPublisher.waitForChange(since: count)

@@ -109,7 +109,7 @@ extension Node {
   @discardableResult
   func stop() -> Bool {
     guard hub.beginClosing() else { return false }
-    seedRefresher.stop()
+    hub.joins.stop()
     runtime.close()
     peerPublisher.end()
     hub.finishClosing()

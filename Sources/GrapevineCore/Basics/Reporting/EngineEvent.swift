@@ -39,6 +39,7 @@ package enum EngineEvent: Sendable, Hashable {
   case lockLost(LockID, LockLoss)
   /// A lock claim is now waiting only for the current holder.
   case lockQueued(LockID)
+  indirect case joining(JoinAction)
   indirect case message(MessageEvent)
   indirect case detail(Detail)
 }

@@ -2,7 +2,7 @@
 /// leave.
 struct Joins: Sendable {
   private(set) var pending: [PendingJoin] = []
-  var search: SeedSearch = SeedSearch()
+  var joining: Joining = Joining()
   var leaving: Leaving?
 
   func index(of ticket: JoinTicket?) -> Int? {
@@ -27,14 +27,18 @@ struct Joins: Sendable {
 
   private mutating func remove(at index: Int, _ outcome: JoinOutcome, _ node: inout LocalNode) {
     let join = pending.remove(at: index)
-    search.record(outcome, of: join.endpoint, now: node.clock)
-    node.emit(.joinFinished(join.ticket, outcome))
+    report(outcome, of: Dial(ticket: join.ticket, endpoint: join.endpoint), &node)
+  }
+
+  mutating func report(_ outcome: JoinOutcome, of dial: Dial, _ node: inout LocalNode) {
+    node.emit(.joinFinished(dial.ticket, outcome))
+    joining.handle(outcome, of: dial, &node)
   }
 
   /// Fails all joins because the node has left or given up its name.
   mutating func failAll(_ failure: JoinFailure, _ node: inout LocalNode) {
-    for join in pending { node.emit(.joinFinished(join.ticket, .failed(failure))) }
-    pending = []
+    while !pending.isEmpty { remove(at: 0, .failed(failure), &node) }
+    joining.handleEnd(now: node.clock)
   }
 
   /// Schedules a retry, and resets the join's time slice to its initial length if the peer

@@ -8,11 +8,6 @@ struct SeedSearch: Sendable {
   }
 
   private(set) var phase: Phase = .withoutSeeds
-  private(set) var dueAt: Instant = .never
-  /// The addresses of the seeds, and whether all names have resolved; nil before the first look-up.
-  private var seeds: (endpoints: [Endpoint], isComplete: Bool)?
-  /// The outcome of the last join of each address.
-  private var outcomes: [Endpoint: JoinOutcome] = [:]
   /// What the last peers have said about themselves, oldest first.
   private var hellos: [(peer: MemberKey, isolation: Isolation?)] = []
   /// Whether a refusal counts even after the node has met a peer.
@@ -29,50 +24,33 @@ struct SeedSearch: Sendable {
     if phase == .withoutSeeds { (phase, self.heedsRefusals) = (.searching, heedsRefusals) }
   }
 
-  mutating func scheduleReview(at now: Instant) { if isActive { dueAt = now } }
-
-  mutating func setSeeds(_ endpoints: [Endpoint], isComplete: Bool, now: Instant) {
-    guard isActive else { return }
-    let listed = Set(endpoints)
-    outcomes = outcomes.filter { listed.contains($0.key) }
-    (seeds, dueAt) = ((endpoints, isComplete), now)
-  }
-
-  mutating func record(_ outcome: JoinOutcome, of seed: Endpoint, now: Instant) {
-    // A cancelled attempt doesn't take back a refusal.
-    guard isActive, outcome != .failed(.closed) || outcomes[seed] == nil else { return }
-    (outcomes[seed], dueAt) = (outcome, now)
-  }
-
-  mutating func recordHello(_ section: Section, now: Instant) {
-    guard isActive else { return }
+  mutating func recordHello(_ section: Section) {
     let isolation: Isolation? =
       if case .isolation(let value) = section.signal { value } else { nil }
     hellos = hellos.filter { $0.peer != section.key }.suffix(Self.helloLimit - 1)
     hellos.append((section.key, isolation))
-    dueAt = now
   }
 
   /// Returns why the node may not found a cluster; nil if it may, or doesn't search.
-  func obstacle(_ node: LocalNode) -> SearchObstacle? {
+  func obstacle(_ seeds: SeedList, _ node: LocalNode) -> SearchObstacle? {
     guard isActive else { return nil }
-    guard let (endpoints, isComplete) = seeds else { return .untried }
-    let live = (0..<node.members.count).filter { node.members.isLive($0) }
-    let known = Set(live.map(node.members.endpoint(inSlot:)))
-    let others = endpoints.filter { !known.contains($0) }.map { outcomes[$0] }
+    guard seeds.isKnown else { return .untried }
+    let endpoints = seeds.endpoints.map { $0 == seeds.bound ? node.endpoint : $0 }
+    let known = node.liveEndpoints
+    let others = endpoints.filter { !known.contains($0) }.map { seeds.contacts[$0]?.outcome }
     if heedsRefusals || node.livePeerCount == 0, others.contains(where: { $0?.isRefusal == true }) {
       return .refused
     }
     if isolations(node).contains(.blocked) { return .blockedPeer }
     if others.contains(nil) { return .untried }
-    guard isComplete else { return .unresolved }
+    guard seeds.isComplete else { return .unresolved }
     return endpoints.contains(node.endpoint) || others.contains(.isSelf) ? nil : .unlisted
   }
 
   /// Returns what this node says about itself in a hello.
-  func isolation(_ node: LocalNode) -> Isolation? {
+  func isolation(_ seeds: SeedList, _ node: LocalNode) -> Isolation? {
     guard isActive else { return nil }
-    return switch obstacle(node) {
+    return switch obstacle(seeds, node) {
     case .refused: .blocked
     case .unresolved, .unlisted: node.configuration.stopsInMinority ? .searching : .unopposed
     case .blockedPeer, .untried, nil: .searching
@@ -80,25 +58,23 @@ struct SeedSearch: Sendable {
   }
 
   /// Ends the search if it can, and otherwise asks a peer whether its own search has ended.
-  mutating func advance(_ node: inout LocalNode) {
-    dueAt = .never
-    guard node.phase == .active else { return }
+  ///
+  /// - Returns: When to call this again.
+  mutating func advance(_ seeds: SeedList, _ node: inout LocalNode) -> Instant {
+    guard isActive, node.phase == .active else { return .never }
     let peers = isolations(node)
     if peers.contains(nil) {
-      end(.joined)
-    } else if obstacle(node) == nil
+      (phase, hellos) = (.joined, [])
+    } else if obstacle(seeds, node) == nil
       // Nodes may list only each other as seeds.
-      || !peers.isEmpty && (peers + [isolation(node)]).allSatisfy({ $0 == .unopposed })
+      || !peers.isEmpty && (peers + [isolation(seeds, node)]).allSatisfy({ $0 == .unopposed })
     {
-      end(.founded)
+      (phase, hellos) = (.founded, [])
     } else if node.livePeerCount > 0 {
       if node.clock >= nextPingAt { ping(&node) }
-      dueAt = nextPingAt
+      return nextPingAt
     }
-  }
-
-  private mutating func end(_ result: Phase) {
-    (phase, seeds, outcomes, hellos) = (result, nil, [:], [])
+    return .never
   }
 
   private func isolations(_ node: LocalNode) -> [Isolation?] {
@@ -119,6 +95,13 @@ struct SeedSearch: Sendable {
     else { return }
     let deadline = node.clock.advanced(by: 2 * node.responseTimeout)
     _ = node.open(.ping, to: slot, for: .announcement, deadline: deadline)
+  }
+}
+
+extension LocalNode {
+  /// The addresses of all live members, including this node.
+  var liveEndpoints: Set<Endpoint> {
+    Set((0..<members.count).filter { members.isLive($0) }.map(members.endpoint(inSlot:)))
   }
 }
 

@@ -1,0 +1,160 @@
+/// Decides whom a node dials and when, when it warns, and when it may go on alone.
+///
+/// - Rounds contact the ``SeedList`` in the background, with back-off.
+/// - A ``JoinCall`` contacts the addresses of one call, and decides its result.
+/// - The ``SeedSearch`` decides when the node has found its cluster, or may found one.
+///
+/// The engine carries out the ``JoinSteps``, and its driver each ``JoinAction``. After an input,
+/// the engine calls ``advance(waitedForNameAt:_:)``.
+struct Joining: Sendable {
+  /// The node's first attempts to join, until its seeds have answered or failed.
+  private enum FirstContact: Hashable {
+    case notBegun
+    case running(until: Instant)
+    case over
+  }
+
+  var seeds: SeedList = SeedList()
+  var rounds: SeedRounds = SeedRounds()
+  var search: SeedSearch = SeedSearch()
+  var steps: JoinSteps = JoinSteps()
+  private var calls: [JoinCall] = []
+  private var firstContact: FirstContact = .notBegun
+  /// Whether the rounds count on a live peer, and must hurry when the last one goes.
+  private var hadPeer: Bool = false
+  private var dueAt: Instant = .never
+
+  /// How long the other addresses get after the first one has answered.
+  static var gracePeriod: Duration { .milliseconds(400) }
+
+  var isInFirstContact: Bool { if case .running = firstContact { true } else { false } }
+
+  @inline(__always)
+  func nextDue(_ node: borrowing LocalNode) -> Instant {
+    hadPeer && node.livePeerCount == 0 ? node.clock : dueAt
+  }
+
+  /// The port of an address that has none.
+  func defaultPort(_ node: LocalNode) -> UInt16 { (seeds.bound ?? node.endpoint).port }
+}
+
+// MARK: Inputs
+extension Joining {
+  mutating func start(_ settings: SeedSettings, _ node: LocalNode) {
+    (seeds.bound, rounds.interval) = (settings.boundEndpoint, settings.interval)
+    let port = defaultPort(node)
+    seeds.configured = settings.addresses.compactMap { PeerAddress($0, defaultPort: port) }
+    seeds.provided = settings.hasSource ? [] : nil
+    guard seeds.isConfigured else { return }
+    startRounds(node)
+    (firstContact, dueAt) = (.running(until: .never), node.clock)
+  }
+
+  mutating func beginCall(
+    _ addresses: [String],
+    _ mode: JoinMode,
+    timeout: Duration?,
+    _ node: inout LocalNode
+  ) -> JoinTicket {
+    let (port, limit) = (defaultPort(node), node.configuration.seedLimit)
+    seeds.update(&steps) { seeds in
+      for address in addresses.compactMap({ PeerAddress($0, defaultPort: port) }) {
+        seeds.add(address, limit: limit)
+      }
+    }
+    if !addresses.isEmpty { seeds.isKnown = true }
+    if !seeds.hostNames.isEmpty { startRounds(node) }
+    if firstContact == .notBegun, node.livePeerCount == 0 { firstContact = .running(until: .never) }
+    let ticket = JoinTicket(rawValue: node.outbox.nextTicket())
+    calls.append(JoinCall(ticket, addresses, mode, timeout: timeout, now: node.clock))
+    return ticket
+  }
+
+  mutating func cancelCall(_ ticket: JoinTicket, _ node: inout LocalNode) {
+    guard let index = calls.firstIndex(where: { $0.ticket == ticket }) else { return }
+    calls[index].cancel(&steps, &node)
+  }
+
+  /// Takes the answer to a look-up; a name that fails to resolve keeps its previous endpoints.
+  mutating func handle(_ answer: LookUpAnswer, for name: PeerAddress, _ node: inout LocalNode) {
+    steps.lookUps.remove(name)
+    if case .found(let endpoints) = answer {
+      seeds.update(&steps) { $0.resolved[name] = endpoints }
+    }
+    var steps = steps
+    for index in calls.indices {
+      calls[index].updateAttempts(&node) { $0.handle(answer, for: name, &steps, &$1) }
+    }
+    self.steps = steps
+    handleInRound(answer, for: name, &node)
+  }
+
+  mutating func handle(_ outcome: JoinOutcome, of dial: Dial, _ node: inout LocalNode) {
+    guard rounds.hasStarted || seeds.isKnown else { return }
+    // A cancelled dial doesn't take back a refusal.
+    if outcome != .failed(.closed) || seeds.contacts[dial.endpoint]?.outcome == nil {
+      seeds.contacts[dial.endpoint, default: SeedList.Contact()].outcome = outcome
+    }
+    if case .joined = outcome, firstContact == .running(until: .never) {
+      firstContact = .running(until: node.clock + Self.gracePeriod)
+    }
+    for index in calls.indices {
+      calls[index].updateAttempts(&node) { attempt, _ in attempt.handle(outcome, of: dial) }
+    }
+    handleInRound(outcome, of: dial, &node)
+    dueAt = node.clock
+  }
+
+  /// Handles a member that has joined or come back.
+  mutating func handleNewPeer(now: Instant) {
+    if search.isActive || rounds.hasStarted && !hadPeer { dueAt = now }
+  }
+
+  /// Handles the node's leave, or the loss of its name.
+  mutating func handleEnd(now: Instant) {
+    if isInFirstContact || !calls.isEmpty { dueAt = now }
+  }
+
+  mutating func handleHello(_ section: Section, now: Instant) {
+    guard search.isActive else { return }
+    search.recordHello(section)
+    dueAt = now
+  }
+
+  mutating func advance(waitedForNameAt: Instant?, _ node: inout LocalNode) {
+    if hadPeer, node.livePeerCount == 0 { hurryRounds(node) }
+    hadPeer = rounds.hasStarted && node.livePeerCount > 0
+    if node.clock >= rounds.dueAt { beginRound(&node) }
+    dueAt = min(rounds.dueAt, search.advance(seeds, &node))
+    let situation = JoinCall.Situation(
+      obstacle: search.obstacle(seeds, node),
+      waitedForNameAt: waitedForNameAt
+    )
+    let port = defaultPort(node)
+    for index in calls.indices {
+      calls[index].advance(situation, defaultPort: port, &steps, &node)
+      dueAt = min(dueAt, calls[index].nextDue)
+    }
+    calls.removeAll(where: \.isOver)
+    guard case .running(let until) = firstContact else { return }
+    let isTrying = seeds.isConfigured && rounds.isInFirstRound || calls.contains(where: \.isTrying)
+    if isTrying, node.clock < until, node.phase == .active {
+      dueAt = min(dueAt, until)
+    } else {
+      firstContact = .over
+      node.emit(.joining(.endFirstContact))
+    }
+  }
+}
+
+/// The seeds that a node has from its start.
+package struct SeedSettings: Sendable {
+  package var addresses: [String] = []
+  /// Whether the driver has a source of further seeds, which ``JoinAction/listSeeds`` asks.
+  package var hasSource: Bool = false
+  package var interval: Duration = .seconds(30)
+  /// The address of the node's sockets; nil if it is the advertised one.
+  package var boundEndpoint: Endpoint?
+
+  package init(addresses: [String]) { self.addresses = addresses }
+}
