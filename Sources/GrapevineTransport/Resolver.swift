@@ -14,8 +14,6 @@ package struct ResolutionError: Error, Hashable, Sendable {
     case temporary
     /// The resolver's queue is full.
     case tooManyRequests
-    /// The calling task was cancelled.
-    case cancelled
     /// Any other failure, with the system's error message.
     case failed(String)
   }
@@ -33,7 +31,6 @@ extension ResolutionError: CustomStringConvertible {
     case .unknownHost: "the host “\(host)” is not known"
     case .temporary: "the name server did not answer about “\(host)”"
     case .tooManyRequests: "too many other hosts are being looked up to ask for “\(host)”"
-    case .cancelled: "looking up “\(host)” was cancelled"
     case .failed(let text): "looking up “\(host)” failed: \(text)"
     }
   }
@@ -53,12 +50,9 @@ package final class Resolver: Sendable {
   private struct State {
     var requests: [LookupRequest] = []
     var threadCount = 0
-    var lastID: UInt64 = 0
   }
 
   private struct LookupRequest {
-    /// Identifies the request, so that it can be cancelled.
-    let id: UInt64
     let host: String
     let port: UInt16
     let completion: @Sendable (Answer) -> Void
@@ -78,90 +72,31 @@ package final class Resolver: Sendable {
 }
 
 extension Resolver {
-  /// Returns all distinct IPv4 and IPv6 addresses of `host`, in the system's order of preference.
-  ///
-  /// If the task is cancelled, this throws immediately and dequeues the request. A lookup that has
-  /// already started can't be interrupted, so its result is discarded.
-  package func resolve(
-    _ host: String,
-    port: UInt16
-  ) async throws(ResolutionError) -> [Endpoint] {
-    let pending = Locked<CheckedContinuation<Answer, Never>?>(nil)
-    let finish: @Sendable (Answer) -> Void = { answer in
-      let continuation = pending.withLock { $0.take() }
-      continuation?.resume(returning: answer)
-    }
-    let requestID = Locked<UInt64?>(nil)
-    let answer = await withTaskCancellationHandler {
-      await withCheckedContinuation { continuation in
-        pending.withLock { $0 = continuation }
-        guard !Task.isCancelled else {
-          finish(.failure(ResolutionError(host: host, reason: .cancelled)))
-          return
-        }
-        let id = submit(host, port: port, completion: finish)
-        requestID.withLock { $0 = id }
-        if Task.isCancelled, let id { cancel(id) }
-      }
-    } onCancel: {
-      finish(.failure(ResolutionError(host: host, reason: .cancelled)))
-      if let id = requestID.withLock({ $0 }) { cancel(id) }
-    }
-    return try answer.get()
-  }
-
   /// Resolves `host` and passes the result to `completion`, which must not block.
   ///
-  /// If `host` is an IP address, `completion` runs immediately; otherwise it runs on a resolver
-  /// thread.
+  /// The result has all distinct IPv4 and IPv6 addresses, in the system's order of preference. If
+  /// `host` is an IP address, `completion` runs immediately; otherwise on a resolver thread.
   package func resolve(
     _ host: String,
     port: UInt16,
     completion: @escaping @Sendable (Answer) -> Void
   ) {
-    _ = submit(host, port: port, completion: completion)
-  }
-
-  /// Starts resolving `host`; returns the request's ID, or nil if `completion` has already run.
-  private func submit(
-    _ host: String,
-    port: UInt16,
-    completion: @escaping @Sendable (Answer) -> Void
-  ) -> UInt64? {
     if let endpoint = Endpoint(address: host, port: port) {
-      completion(.success([endpoint]))
-      return nil
+      return completion(.success([endpoint]))
     }
     // Reject a name with a zero byte, because getaddrinfo(3) would truncate the name there.
     guard !host.isEmpty, !host.utf8.contains(0) else {
-      completion(.failure(ResolutionError(host: host, reason: .unknownHost)))
-      return nil
+      return completion(.failure(ResolutionError(host: host, reason: .unknownHost)))
     }
-    let queued = state.withLock { state -> (id: UInt64, needsThread: Bool)? in
-      guard state.requests.count < Self.queueLimit else { return nil }
-      state.lastID += 1
-      state.requests.append(
-        LookupRequest(id: state.lastID, host: host, port: port, completion: completion)
-      )
-      let needsThread = state.threadCount < threadLimit
-      if needsThread { state.threadCount += 1 }
-      return (state.lastID, needsThread)
+    let (isQueued, needsThread) = state.withLock { state in
+      guard state.requests.count < Self.queueLimit else { return (false, false) }
+      state.requests.append(LookupRequest(host: host, port: port, completion: completion))
+      guard state.threadCount < threadLimit else { return (true, false) }
+      state.threadCount += 1
+      return (true, true)
     }
-    if queued == nil { completion(.failure(ResolutionError(host: host, reason: .tooManyRequests))) }
-    if queued?.needsThread == true { startThread() }
-    return queued?.id
-  }
-
-  /// The number of requests that are waiting for a thread.
-  package var waitingCount: Int { state.withLock { $0.requests.count } }
-
-  /// Removes a request from the queue, unless a thread has already started it.
-  private func cancel(_ id: UInt64) {
-    let request: LookupRequest? = state.withLock { state in
-      state.requests.firstIndex { $0.id == id }.map { state.requests.remove(at: $0) }
-    }
-    // Releases the completion handler outside the lock.
-    withExtendedLifetime(request) {}
+    if !isQueued { completion(.failure(ResolutionError(host: host, reason: .tooManyRequests))) }
+    if needsThread { startThread() }
   }
 
   private func startThread() {

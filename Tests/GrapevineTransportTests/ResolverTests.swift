@@ -39,43 +39,14 @@ import Testing
     }
     try answerCount.waitForChange { $0 == 50 ? () : nil }
   }
+}
 
-  @Test func `A cancelled lookup ends immediately`() async {
-    let resolver = Resolver(threadLimit: 1)
-    let gate = Locked(false)
-    // Block the only thread, so that the next lookup can't complete.
-    resolver.resolve("localhost", port: 1) { _ in gate.wait { $0 ? () : nil } }
-    let task = Task { try await resolver.resolve("localhost", port: 1) }
-    task.cancel()
-    let error = await #expect(throws: ResolutionError.self) { try await task.value }
-    #expect(error?.reason == .cancelled)
-    gate.withLockNotifying { $0 = true }
-  }
-
-  @Test func `A cancelled lookup frees its place in the queue`() async throws {
-    let gate = Locked(false)
-    let asked = Locked<[String]>([])
-    let resolver = Resolver(threadLimit: 1) { host, _ in
-      asked.withLock { $0.append(host) }
-      gate.wait { $0 ? () : nil }
-      return .success([])
+extension Resolver {
+  fileprivate func resolve(_ host: String, port: UInt16) async throws(ResolutionError) -> [Endpoint]
+  {
+    let answer: Answer = await withCheckedContinuation { continuation in
+      resolve(host, port: port) { continuation.resume(returning: $0) }
     }
-    let held = Task { try await resolver.resolve("first", port: 1) }
-    // Blocking here could starve the task of a thread.
-    while asked.withLock({ $0.isEmpty }) { await Task.yield() }
-    // Cancel more lookups than the queue can hold.
-    for index in 0..<1_100 {
-      let task = Task { try await resolver.resolve("host-\(index)", port: 1) }
-      while resolver.waitingCount == 0 { await Task.yield() }
-      task.cancel()
-      let error = await #expect(throws: ResolutionError.self) { try await task.value }
-      #expect(error?.reason == .cancelled)
-      while resolver.waitingCount > 0 { await Task.yield() }
-    }
-    let last = Task { try await resolver.resolve("last", port: 1) }
-    gate.withLockNotifying { $0 = true }
-    #expect(try await last.value == [])
-    _ = try await held.value
-    #expect(asked.withLock { $0 } == ["first", "last"])
+    return try answer.get()
   }
 }
