@@ -141,7 +141,7 @@ extension Replication {
     flow.handle(delta, from: peer, now: node.clock)
     let isPaced =
       flow.state(at: node.clock) != .free || !flow.detached.isEmpty || writes.isBusy(node)
-    // An older release answers a pull without pieces, so its large entries need a stream.
+    // An unknown source address gets no pieces for its pull, so large entries need a stream.
     let isStuck = !delta.hasEntries && flow.pulls.isWaiting(for: peer)
     let takesStream =
       delta.flags.contains([.final, .stream]) && !node.isSuperseded

@@ -20,10 +20,6 @@ extension Replication {
         if flow.detached.contains(peer) { Upload.acknowledge(sections, of: peer, &node) }
         return false
       }
-      // A collector of an older release sends no receipt, but the submission itself.
-      if writes.upload.count > 0 {
-        confirmUpload(Upload.number(of: copy(bytes, changes.offset..<changes.end)), network, &node)
-      }
       writes.collector.adopt(turn, now: node.clock)
       if head.isForwardedFromAfar, writes.cleanRun.isLong(node) {
         writes.collector.dropSpare(copy(bytes, changes.offset..<changes.end))
@@ -53,7 +49,10 @@ extension Replication {
       flow.handleNotice(of: section.key, milliseconds: milliseconds, &node)
     case .preview(let base, let entries):
       previews.add(entries, after: base, bytes, of: section.key, &node)
-    case .answer(let number, _): confirmUpload(number, network, &node)
+    case .answer(let number, _):
+      guard writes.upload.count > 0, !node.isSuperseded else { break }
+      writes.upload.confirm(number, pathTime: flow.link.evidence.pathTime, node)
+      writes.continueUpload(trees(network, node), &node)
     case .piece(let piece) where section.state?.end == 0:
       guard let (inner, whole) = assemble(piece, bytes, of: section.key, &node),
         case .preview(let base, let entries) = inner[0].signal
@@ -73,16 +72,6 @@ extension Replication {
     if isShared, section.key == node.key, let state = section.state {
       writes.recordReturn(of: state.end, now: node.clock)
     }
-  }
-
-  private mutating func confirmUpload(
-    _ number: SequenceNumber,
-    _ network: NetworkHealth,
-    _ node: inout LocalNode
-  ) {
-    guard writes.upload.count > 0, !node.isSuperseded else { return }
-    writes.upload.confirm(number, pathTime: flow.link.evidence.pathTime, node)
-    writes.continueUpload(trees(network, node), &node)
   }
 
   /// Records what a pushed section did to its replica.

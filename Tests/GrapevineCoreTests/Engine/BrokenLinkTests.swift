@@ -165,12 +165,10 @@ struct BrokenLinkTests {
     #expect(sizes.allSatisfy { $0 < 48 }, "\(sizes)")
   }
 
-  @Test func `if a relay of an older release drops the request, the next relay is tried`()
-    throws
-  {
+  @Test func `if a relay drops the request, the next relay is tried`() throws {
     var pump = Self.cluster(6)
     let cuts = Self.pair(0, 5)
-    // Only engine 3 supports relayed requests.
+    // Only engine 3 gets the relayed requests.
     pump.isLost = { packet in
       guard let to = packet.to else { return false }
       let isRelayed = packet.kind == .request && packet.bytes[20] == Inquiry.relayTopic

@@ -1,7 +1,4 @@
 /// Wraps a ``ChannelRecord`` as the only section of a push.
-///
-/// Releases without messaging skip the record but still forward the push, so they can act as tree
-/// nodes and relays.
 package struct ChannelSection: Sendable, Hashable {
   /// The member that wrote the record; the sender in the packet header may only have forwarded it.
   package var origin: MemberKey

@@ -11,7 +11,7 @@ package struct Hint: Sendable, Hashable {
     self.version = version
   }
 
-  /// Returns a section in which the first hint is a pointer, which every release understands.
+  /// Returns a section with the first hint as its pointer, and the others in a signal.
   package static func section(naming hints: [Hint]) -> [UInt8] {
     guard let first = hints.first else { return [] }
     var (content, bytes): ([UInt8], [UInt8]) = ([], [])

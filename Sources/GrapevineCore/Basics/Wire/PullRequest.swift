@@ -1,7 +1,6 @@
 /// The terms of a pull: how much the answer may carry, and the number that the answer repeats.
 ///
-/// It travels as a digest's request for the member key 0. A release without pulls knows no such
-/// member, and answers the other requests as usual.
+/// It travels as a digest's request for the member key 0.
 package struct PullRequest: Sendable, Hashable {
   package var sequence: SequenceNumber
   /// The number of packets that the sender's link can take at once.
@@ -9,9 +8,7 @@ package struct PullRequest: Sendable, Hashable {
   /// Whether the sender's link may be full, so that it prefers packets to a stream.
   package var isPaced: Bool
   /// The number of leading bytes that the sender has of a section that arrives in pieces.
-  ///
-  /// It is nil if the sender needs all pieces in one answer.
-  package var offset: Int?
+  package var offset: Int
   /// Whether the sender asks for a ``Parcel``, because its streams fail.
   package var wantsParcel: Bool = false
 
@@ -20,7 +17,7 @@ package struct PullRequest: Sendable, Hashable {
   /// The number of answers that share a window.
   static let answersPerWindow: Int = 4
 
-  package init(sequence: SequenceNumber, window: Int, isPaced: Bool, offset: Int? = nil) {
+  package init(sequence: SequenceNumber, window: Int, isPaced: Bool, offset: Int = 0) {
     self.sequence = sequence
     self.window = window
     self.isPaced = isPaced
@@ -34,14 +31,13 @@ package struct PullRequest: Sendable, Hashable {
       sequence: entry.statusHash,
       window: Int(min(entry.progress.version, UInt64(Self.windowLimit))),
       isPaced: bits & 1 != 0,
-      offset: bits & 2 != 0 ? Int(bits >> 2 & 0xFFFF_FFFF) : nil
+      offset: Int(bits >> 2 & 0xFFFF_FFFF)
     )
     wantsParcel = bits >> 34 & 1 != 0
   }
 
   package var entry: DigestEntry {
-    let flags: Int = (isPaced ? 1 : 0) | (wantsParcel ? 1 << 34 : 0)
-    let bits = (offset.map { $0 << 2 | 2 } ?? 0) | flags
+    let bits: Int = (isPaced ? 1 : 0) | 2 | offset << 2 | (wantsParcel ? 1 << 34 : 0)
     let terms = Progress(version: Version(window), compacted: Version(bits))
     return DigestEntry(key: .lowest, progress: terms, statusHash: sequence)
   }

@@ -1,6 +1,4 @@
 /// A field of a section that steers the protocol, and changes no state.
-///
-/// A release that doesn't know these fields skips them, and forwards them unchanged.
 package enum Signal: Sendable, Hashable {
   /// The push is shared, and its receivers adopt this turn; see ``Collector``.
   case turn(UInt32)

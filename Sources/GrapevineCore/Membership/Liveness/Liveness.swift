@@ -121,10 +121,8 @@ extension Liveness {
       return
     }
     watches[index].hasFailedToConnect = session.phase == .connecting
-    // Don't retry if the member declined. Older releases decline by resetting the connection,
-    // because they treat this hello as malformed.
-    let isDeclined = failure == .closed || (failure == .interrupted && session.phase == .handshake)
-    guard isDeclined else { return backOff(index, node) }
+    // Don't retry if the member has declined.
+    guard failure == .closed else { return backOff(index, node) }
     watches[index].state = .waiting(until: .never)
   }
 

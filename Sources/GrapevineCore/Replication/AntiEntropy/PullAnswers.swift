@@ -51,7 +51,6 @@ struct PullAnswers: Sendable {
     let needsStream = Self.needsStream(diff, node) || node.injectedFaults.fires(at: .eagerStream)
     let isShort = needsStream || !links.areFree || node.injectedFaults.fires(at: .singlePacket)
     let limit = isShort ? 1 : max(1, min(count, quota / node.configuration.maximumPacketSize))
-    // Only a pull shows that the peer knows pieces.
     var packer = SectionPacker(size: Self.room(within: quota, node), packetLimit: limit)
     var flags = pack(missing, into: &packer, for: peer, links, &node)
     if needsStream { flags.insert(.stream) }
@@ -97,7 +96,7 @@ struct PullAnswers: Sendable {
     record.state = transfers.state(for: item, of: peer, node.members) ?? record.state
     transfers.keep(record, for: peer, node)
     let pieces = parcels.parcel(of: record, after: item.replica, for: peer, node)?
-      .pieces(from: pull.offset ?? 0, count: (pull.window + 1) / 2, size: Collector.capacity(node))
+      .pieces(from: pull.offset, count: (pull.window + 1) / 2, size: Collector.capacity(node))
     return (pieces ?? [[]], .more)
   }
 
@@ -118,12 +117,10 @@ struct PullAnswers: Sendable {
     var flags: Delta.Flags =
       isPaced || !Self.needsStream(diff, node)
       ? pack(diff.missing, into: &packer, for: peer, links, &node) : .stream
-    let rest = packer.packets.dropFirst(
-      isResumed ? (pull.offset ?? 0) / (size - Piece.overhead) : 0
-    )
+    let rest = packer.packets.dropFirst(isResumed ? pull.offset / (size - Piece.overhead) : 0)
     var packets = rest.isEmpty ? [[]] : Array(rest)
     let isFree = links.areFree && (!pull.isPaced || pull.window == PullRequest.windowLimit)
-    if !isFree, pull.offset != nil, packets.count > limit {
+    if !isFree, packets.count > limit {
       packets.removeLast(packets.count - limit)
       flags.insert(.more)
     }

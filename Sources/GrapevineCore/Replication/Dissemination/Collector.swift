@@ -199,8 +199,7 @@ struct Collector: Sendable {
     let arc = Arc(submittingTo: node.members.key(inSlot: slot))
     let branch = Trees.Branch(slot: slot, arc: arc, isLocal: isLocal)
     node.metrics.pushesOut += 1
-    // The submission names the next turn. A collector of an older release forwards it unchanged,
-    // and so passes the turn on.
+    // On the wire, a submission has the number of the next turn.
     let bytes = Self.marked(sections, turn &+ 1, by: node.key)
     for _ in 0..<count { Trees.send(bytes, to: branch, hops: 1, &node) }
   }
@@ -218,8 +217,6 @@ struct Collector: Sendable {
 
 extension Arc {
   /// Creates the arc of a submission to a collector: the whole circle, ending at the collector.
-  ///
-  /// A release without collectors forwards such a push to all members at once.
   package init(submittingTo key: MemberKey) {
     self.init(lower: key.next, upper: key)
   }

@@ -153,7 +153,8 @@ struct Pulls: Sendable {
 
   /// Counts a delta packet toward the open pull to its sender, if it can be part of the answer.
   ///
-  /// An older release ends its answer without a signal, and sends none if it has nothing new.
+  /// A peer that doesn't know this node's source address, as behind a NAT, answers a pull like any
+  /// other digest. Such an answer ends without a signal.
   mutating func handle(
     _ delta: AntiEntropy.DeltaResult,
     from peer: MemberKey,
@@ -167,7 +168,7 @@ struct Pulls: Sendable {
     // Its pieces count too, because the end of an exchange may have ended their pull.
     if let prefix = delta.prefix { gaps.update(prefix.key) { $0.recordParcel(prefix, at: now) } }
     guard let index = open.firstIndex(where: { $0.plan.peer == peer }),
-      // A detached peer is of no older release, so its packet without a signal ends an exchange.
+      // Such a packet may also end an exchange, which must not cut a detached peer's answer short.
       delta.answer.map({ $0.sequence == open[index].sequence }) ?? !(isFinal && isPeerDetached)
     else { return }
     var pull = open[index]

@@ -91,8 +91,6 @@ extension Heartbeats {
   /// Sends one heartbeat to a random member for each observer that is skipped in this round.
   ///
   /// Using random members instead of the skipped observers keeps the observers' schedule regular.
-  /// Older nodes that don't know round robin would read a mix of short and long gaps as jitter, and
-  /// be slow to detect a crash.
   private static func sendToRandomMembers(insteadOf observers: [MemberKey], _ node: inout LocalNode)
   {
     for slot in node.randomLiveMembers(max(0, observers.count - 1)) {

@@ -95,6 +95,16 @@ struct EarlyPushTests {
     #expect(stage.packets(.push).count == 6)
   }
 
+  @Test func `an answer without a signal ends its pull, so that the next one needn't wait`() {
+    var stage = Stage(6)
+    for version in 1...3 as ClosedRange<Version> {
+      stage.send(1, .push, Self.push(Self.offer(version, of: stage.key(2))))
+      stage.send(1, .delta, [Delta.Flags.final.rawValue] + Self.change(version, of: stage.key(2)))
+      stage.run(for: .milliseconds(1))
+    }
+    #expect(stage.engine.metrics.pullsOut == 3)
+  }
+
   @Test(.slow) func `a flood of gaps and offers stays within the limits, and its pulls end`() throws
   {
     var stage = Stage(6)

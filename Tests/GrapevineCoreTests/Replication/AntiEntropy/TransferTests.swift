@@ -11,7 +11,7 @@ struct TransferTests {
 
   /// Pulls the node's own entries with room for two packets, and returns the pieces of the answer.
   private static func pull(
-    from offset: Int?,
+    from offset: Int,
     by member: Int = 0,
     asParcel: Bool = false,
     _ stage: inout Stage
@@ -49,13 +49,12 @@ struct TransferTests {
     #expect(try #require(Self.pull(from: 0, by: 1, &stage).first).hash != first[0].hash)
   }
 
-  @Test func `a peer that names no offset gets all pieces, up to the size limit`() throws {
+  @Test func `an entry is sent in pieces only up to the size limit`() throws {
     var stage = Stage(3)
     try Self.write(1, size: Piece.entrySizeLimit - 16, to: &stage)
-    let pieces = try Self.pull(from: nil, &stage)
-    #expect(pieces.reduce(0) { $0 + $1.content.count } == pieces.first?.totalSize)
+    #expect(try !Self.pull(from: 0, &stage).isEmpty)
     try Self.write(1, size: Piece.entrySizeLimit, to: &stage)
-    #expect(try Self.pull(from: nil, by: 1, &stage).isEmpty)
+    #expect(try Self.pull(from: 0, by: 1, &stage).isEmpty)
   }
 
   @Test func `a parcel continues at any offset, and waits for memory`() throws {
