@@ -64,29 +64,6 @@ extension Section {
     bytes.appendFixed(UInt64(endpoint.port), size: 2)
   }
 
-  /// Writes the full section for a member that is alive, in its first incarnation and has no state.
-  ///
-  /// `identity` and `endpoint` are already in wire format.
-  static func writeNewMember(
-    _ key: MemberKey,
-    identity: ArraySlice<UInt8>,
-    endpoint: ArraySlice<UInt8>,
-    to bytes: inout [UInt8]
-  ) {
-    /// Packs a field's tag and length into four bytes.
-    func fieldHeader(_ tag: UInt8, _ size: Int) -> UInt64 { UInt64(tag) | UInt64(size) << 8 }
-    // The claim has three zero bytes (incarnation, state and age), the address, and another zero
-    // byte (the number of observers).
-    let claimSize = 3 + endpoint.count + 1
-    let size = UInt64(4 + identity.count + 4 + claimSize)
-    bytes.appendFixed(key.rawValue, size: 8)
-    bytes.appendFixed(size | fieldHeader(Tag.identity, identity.count) << 24, size: 3 + 4)
-    bytes += identity
-    bytes.appendFixed(fieldHeader(Tag.status, claimSize), size: 4 + 3)
-    bytes += endpoint
-    bytes.append(0)
-  }
-
   /// Begins a state field, not yet marked complete, and returns the mark to pass to ``end(_:in:)``.
   package static func beginState(
     isSnapshot: Bool,

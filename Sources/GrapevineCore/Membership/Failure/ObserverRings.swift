@@ -10,7 +10,6 @@ import GrapevineHashing
 package struct ObserverRings {
   private let table: MemberTable
   private let ownSlot: Int
-  private let keysBySlot: [MemberKey]
   /// The position of each member on each ring, indexed by ring and then by slot.
   private let positions: [[UInt64]]
   private var isOnRings: [Bool]
@@ -24,9 +23,9 @@ package struct ObserverRings {
   package init(table: MemberTable, ringCount: Int, ownSlot: Int) {
     self.table = table
     self.ownSlot = ownSlot
-    let keys = table.keysBySlot
-    keysBySlot = keys
-    positions = (0..<UInt64(ringCount)).map { ring in keys.map { mix64($0.rawValue, ring) } }
+    positions = (0..<UInt64(ringCount)).map { ring in
+      (0..<table.count).map { mix64(table.key(inSlot: $0).rawValue, ring) }
+    }
     isOnRings = (0..<table.count).map {
       $0 == ownSlot || (table.isLive($0) && !table.isSuspected($0))
     }
@@ -143,8 +142,10 @@ package struct ObserverRings {
         orders.map { self.successors(of: slot, in: $0) } ?? self.successors(of: slot)
       addArcs(slot, successors)
       guard let rank = successors.firstIndex(where: { $0.slot == ownSlot }) else { continue }
-      let observers = successors.map { keysBySlot[$0.slot] }
-      observed.append(Observed(slot: slot, key: keysBySlot[slot], observers: observers, rank: rank))
+      let observers = successors.map { table.key(inSlot: $0.slot) }
+      observed.append(
+        Observed(slot: slot, key: table.key(inSlot: slot), observers: observers, rank: rank)
+      )
     }
     return (observers.map(\.slot), observed, arcs)
   }

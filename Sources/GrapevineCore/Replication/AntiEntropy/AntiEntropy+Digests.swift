@@ -79,7 +79,7 @@ extension AntiEntropy {
     Self.adoptCompaction(theirs.progress.compacted, slot, &node)
     node.members.recordAnnouncedVersion(slot, theirs.progress.version)
     if theirs.key == node.key { Self.recordOwnReplica(theirs.progress, &diff, node) }
-    let own = node.members.digestEntry(slot, key: theirs.key)
+    let own = node.members.digestEntry(slot)
     guard own != theirs else { return }
     if node.members.state(slot).highestKnownVersion
       > max(own.progress.version, theirs.progress.version),
@@ -157,7 +157,7 @@ extension AntiEntropy {
     guard let slot = node.members.slot(of: entry.key) else { return }
     if entry.key == node.key { Self.recordOwnReplica(entry.progress, &diff, node) }
     Self.adoptCompaction(entry.progress.compacted, slot, &node)
-    let own = node.members.digestEntry(slot, key: entry.key)
+    let own = node.members.digestEntry(slot)
     let isUnknown = entry.progress == .none && entry.statusHash == 0
     let section = PendingSection(
       key: entry.key,
@@ -217,7 +217,7 @@ extension AntiEntropy {
 extension MemberTable {
   /// Returns the digest entry that asks for what this node lacks of a member, known or not.
   func request(for key: MemberKey) -> DigestEntry {
-    slot(of: key).map { digestEntry($0, key: key) }
+    slot(of: key).map { digestEntry($0) }
       ?? DigestEntry(key: key, progress: .none, statusHash: 0)
   }
 }

@@ -63,9 +63,7 @@ extension StreamSync {
   ) -> Bool {
     let position = current.index
     var item = pending[position]
-    guard let slot = node.members.slot(of: item.key),
-      !(item.needsIdentity && node.members.writeIfPacked(slot, key: item.key, to: &payload))
-    else {
+    guard let slot = node.members.slot(of: item.key) else {
       advancePending()
       return true
     }

@@ -156,7 +156,7 @@ extension MemberOrder {
 
 extension MemberOrder.Block {
   fileprivate func sum(of indices: Range<Int>, in store: MemberStore) -> UInt64 {
-    indices.reduce(0) { $0 &+ store.contribution(items[$1].slot, key: items[$1].key) }
+    indices.reduce(0) { $0 &+ store.contributions[items[$1].slot] }
   }
 
   fileprivate func index(atOrAbove key: MemberKey) -> Int {
@@ -222,7 +222,7 @@ extension MemberOrder {
     }
     let index = blocks[blockIndex].index(atOrAbove: item.key)
     blocks[blockIndex].insert(item, at: index, isLive: isLive, growth: Self.growthStep)
-    blocks[blockIndex].sum &+= store.contribution(item.slot, key: item.key)
+    blocks[blockIndex].sum &+= store.contributions[item.slot]
     shiftRanks(after: blockIndex, by: 1, live: isLive ? 1 : 0)
   }
 

@@ -48,19 +48,8 @@ package struct MemberRecord: Sendable {
 
   /// The member's contribution to the table's fingerprint, which doesn't depend on `departedAt`.
   package var contribution: UInt64 {
-    Self.contribution(of: key, state.progress, statusHash: status.hash)
-  }
-
-  @inline(__always)
-  static func contribution(of key: MemberKey, _ progress: Progress, statusHash: UInt64) -> UInt64 {
-    mix64(mix64(key.rawValue, progress.version), mix64(progress.compacted, statusHash))
-  }
-
-  /// Whether the record contains only the member's identity and address.
-  var isPackable: Bool {
-    status == MemberStatus() && state.progress == .none && state.horizon == 0 && heardAt == .zero
-      && announcedVersion == 0 && confirmedVersion == 0 && !hasReportedRefusal && flapCount == 0
-      && roundTrip == 0
+    let progress = state.progress
+    return mix64(mix64(key.rawValue, progress.version), mix64(progress.compacted, status.hash))
   }
 
   package var digestEntry: DigestEntry {

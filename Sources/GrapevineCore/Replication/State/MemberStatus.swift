@@ -73,7 +73,5 @@ package struct MemberStatus: Sendable, Hashable {
   }
 
   /// The form of ``hash`` that digests carry: its upper 32 bits.
-  package var shortHash: UInt32 { Self.shorten(hash) }
-
-  static func shorten(_ hash: UInt64) -> UInt32 { UInt32(truncatingIfNeeded: hash >> 32) }
+  package var shortHash: UInt32 { UInt32(truncatingIfNeeded: hash >> 32) }
 }

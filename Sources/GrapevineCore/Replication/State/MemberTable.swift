@@ -18,7 +18,10 @@ package struct MemberTable: Sendable {
   /// At most one list with entries, and one without.
   var cachedLists: [CachedMemberList] = []
 
-  private var store: MemberStore
+  /// The state of a member that has not published any entries yet.
+  package let emptyState: VersionedState
+
+  private var store: MemberStore = MemberStore()
   private(set) var order = MemberOrder()
   private var names: NameTable
   private var lists = MemberLists()
@@ -29,15 +32,11 @@ package struct MemberTable: Sendable {
   package init(hash: SipHash, indexesZones: Bool = false) {
     zones = indexesZones ? ZoneIndex() : nil
     names = NameTable(hash: hash)
-    store = MemberStore(emptyState: VersionedState(hash: hash))
+    emptyState = VersionedState(hash: hash)
   }
 
   package var count: Int { order.count }
   package var liveCount: Int { order.liveCount }
-  /// The number of members stored in packed form, with only an identity and an address.
-  package var packedCount: Int { store.packedCount }
-  /// The state of a member that has not published any entries yet.
-  package var emptyState: VersionedState { store.emptyState }
 }
 
 // MARK: Reading
@@ -52,55 +51,40 @@ extension MemberTable {
   /// A copy of the record in a slot; slots change when a member is removed.
   ///
   /// The accessors below are cheaper if only one field is needed.
-  package subscript(slot: Int) -> MemberRecord { store[slot] }
+  package subscript(slot: Int) -> MemberRecord { store.records[slot] }
 
-  func id(inSlot slot: Int) -> MemberID { store.id(slot) }
-  package func key(inSlot slot: Int) -> MemberKey { store.key(slot) }
-  package func endpoint(inSlot slot: Int) -> Endpoint { store.endpoint(slot) }
-  package func isLive(_ slot: Int) -> Bool { store.read(slot, otherwise: true) { $0.isLive } }
+  func id(inSlot slot: Int) -> MemberID { store.records[slot].id }
+  package func key(inSlot slot: Int) -> MemberKey { store.records[slot].key }
+  package func endpoint(inSlot slot: Int) -> Endpoint { store.records[slot].endpoint }
+  package func isLive(_ slot: Int) -> Bool { store.records[slot].isLive }
   package func isLive(_ key: MemberKey) -> Bool { slot(of: key).map { isLive($0) } ?? false }
   package func isDown(_ slot: Int) -> Bool { status(slot).state == .down }
   /// Returns whether an observer suspects the member, and the member has not refuted the suspicion.
-  package func isSuspected(_ slot: Int) -> Bool {
-    store.read(slot, otherwise: false) { !$0.status.suspectedBy.isEmpty }
-  }
+  package func isSuspected(_ slot: Int) -> Bool { !store.records[slot].status.suspectedBy.isEmpty }
   /// Returns when the last packet from the member arrived, or zero if none has.
-  package func heardAt(_ slot: Int) -> Instant { store.read(slot, otherwise: .zero) { $0.heardAt } }
+  package func heardAt(_ slot: Int) -> Instant { store.records[slot].heardAt }
 
   @inline(__always)
-  func state(_ slot: Int) -> VersionedState { store.read(slot, otherwise: emptyState) { $0.state } }
+  func state(_ slot: Int) -> VersionedState { store.records[slot].state }
 
   func zone(of key: MemberKey) -> String? { slot(of: key).flatMap { state($0).zone } }
 
   @inline(__always)
-  func isWhole(_ slot: Int) -> Bool { store.read(slot, otherwise: true) { $0.state.isWhole } }
+  func isWhole(_ slot: Int) -> Bool { store.records[slot].state.isWhole }
 
   @inline(__always)
-  func status(_ slot: Int) -> MemberStatus {
-    store.read(slot, otherwise: MemberStatus()) { $0.status }
-  }
+  func status(_ slot: Int) -> MemberStatus { store.records[slot].status }
 
-  /// Returns the digest entry for the member in a slot; `key` must be that member's key.
-  func digestEntry(_ slot: Int, key: MemberKey) -> DigestEntry { store.digestEntry(slot, key: key) }
-
-  /// The keys of all members, indexed by slot; faster than calling `key(inSlot:)` for each.
-  var keysBySlot: [MemberKey] {
-    var keys = [MemberKey](repeating: .lowest, count: count)
-    order.forEach(in: 0..<count) {
-      keys[$0.slot] = $0.key
-      return true
-    }
-    return keys
-  }
+  func digestEntry(_ slot: Int) -> DigestEntry { store.records[slot].digestEntry }
 
   package func key(named name: String) -> MemberKey? {
     guard let slot = names.find(name, in: store) else { return nil }
-    return store.key(slot)
+    return store.records[slot].key
   }
 
   /// Returns the identities for `keys`, skipping unknown members.
   func identities(of keys: [MemberKey]) -> [MemberID] {
-    keys.compactMap { key in slot(of: key).map { store[$0].id } }
+    keys.compactMap { key in slot(of: key).map { store.records[$0].id } }
   }
 
   /// Returns the positions, in key order, of the members with keys from `lower` through `upper`.
@@ -138,14 +122,9 @@ extension MemberTable {
   /// Appends the digest entries of the members at `positions`, until `bytes` exceeds `limit`.
   func writeDigestEntries(at positions: Range<Int>, to bytes: inout [UInt8], limit: Int = .max) {
     order.forEach(in: positions) {
-      store.digestEntry($0.slot, key: $0.key).write(to: &bytes)
+      digestEntry($0.slot).write(to: &bytes)
       return bytes.count <= limit
     }
-  }
-
-  /// Appends a packed member's complete section; returns false if the member isn't packed.
-  package func writeIfPacked(_ slot: Int, key: MemberKey, to bytes: inout [UInt8]) -> Bool {
-    store.writeIfPacked(slot, key: key, to: &bytes)
   }
 
   /// Returns the wrapping sum of the contributions of the members at `positions`.
@@ -170,7 +149,7 @@ extension MemberTable {
 
   /// Returns the time since a departed member went down or left.
   func absence(of slot: Int, now: Instant) -> TimeAmount {
-    store.read(slot, otherwise: .zero) { now.since($0.departedAt) }
+    now.since(store.records[slot].departedAt)
   }
 
   /// Returns the slots of up to 32 live members that sent a packet since `time`.
@@ -190,7 +169,7 @@ extension MemberTable {
     guard endpoints.contains(where: { liveCount(at: $0) == nil }) else { return }
     lists.watch(endpoints)
     for slot in 0..<count where isLive(slot) {
-      lists.adjustLiveCount(by: 1, at: store.endpoint(slot))
+      lists.adjustLiveCount(by: 1, at: store.records[slot].endpoint)
     }
   }
 }
@@ -207,7 +186,7 @@ extension MemberTable {
     names.append(in: store)
     lists.insert(record.key, at: record.endpoint, isLive: record.isLive)
     if record.isLive { zones?.insert(record.key, into: record.state.zone) }
-    fingerprint &+= store.contribution(count - 1, key: record.key)
+    fingerprint &+= store.contributions[count - 1]
     footprint += record.state.footprint
     membershipChanges += 1
     if !cachedLists.isEmpty { outdateLists(at: count - 1) }
@@ -217,7 +196,7 @@ extension MemberTable {
   package mutating func remove(_ key: MemberKey) -> MemberRecord? {
     guard let location = order.find(key) else { return nil }
     let slot = order[location].slot
-    let record = store[slot]
+    let record = store.records[slot]
     if !cachedLists.isEmpty { outdateLists(at: slot) }
     names.remove(slot, in: store)
     order.remove(location, contribution: record.contribution)
@@ -226,7 +205,7 @@ extension MemberTable {
     if record.isLive { zones?.remove(key, from: record.state.zone) }
     store.remove(slot)
     names.releaseSpareCapacity(in: store)
-    if slot < count, let moved = order.find(store.key(slot)) { order.setSlot(moved, slot) }
+    if slot < count, let moved = order.find(store.records[slot].key) { order.setSlot(moved, slot) }
     fingerprint &-= record.contribution
     footprint -= record.state.footprint
     membershipChanges += 1
@@ -238,9 +217,9 @@ extension MemberTable {
     _ slot: Int,
     _ body: (inout MemberRecord) -> Result
   ) -> Result {
-    let key = store.key(slot)
+    let key = store.records[slot].key
     if !cachedLists.isEmpty { outdateLists(at: slot) }
-    let before = store.contribution(slot, key: key)
+    let before = store.contributions[slot]
     let result = store.update(slot) { record in
       let (endpoint, oldState) = (record.endpoint, record.status.state)
       let wasEmpty = record.state.version == 0
@@ -260,7 +239,7 @@ extension MemberTable {
       if let location = order.find(key) { order.setLive(location, record.isLive) }
       return result
     }
-    let difference = store.contribution(slot, key: key) &- before
+    let difference = store.contributions[slot] &- before
     fingerprint &+= difference
     order.add(difference, toSumOf: key)
     return result
@@ -268,7 +247,7 @@ extension MemberTable {
 
   @inline(never)
   private mutating func outdateLists(at slot: Int) {
-    let (key, name) = (store.key(slot), store.name(slot))
+    let (key, name) = (store.records[slot].key, store.records[slot].id.name)
     let isLarge = state(slot).footprint >= CachedMemberList.largeSize
     updateCachedLists { $0.recordChange(of: key, named: name, isLarge: isLarge) }
   }
@@ -320,19 +299,18 @@ extension MemberTable {
 extension MemberTable: SelfVerifying {
   /// Throws if the sums or indexes are inconsistent with the records.
   package func verifyInvariants() throws(BrokenInvariant) {
-    try require(store.count == count && names.count == count, "counts differ")
-    try store.verifyInvariants()
+    try require(store.records.count == count && names.count == count, "counts differ")
     try order.verifyInvariants(in: store)
     var bytes = 0
     var recount = MemberLists()
     var zoneRecount = zones.map { _ in ZoneIndex() }
     recount.watch(lists.watchedEndpoints)
     for slot in 0..<count {
-      let record = store[slot]
+      let record = store.records[slot]
       try require(self.slot(of: record.key) == slot, "a key leads elsewhere")
       try require(names.find(record.id.name, in: store) == slot, "a name leads elsewhere")
       try require(
-        store.contribution(slot, key: record.key) == record.contribution,
+        store.contributions[slot] == record.contribution,
         "a contribution is stale"
       )
       bytes += record.state.footprint

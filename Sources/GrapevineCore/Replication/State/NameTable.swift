@@ -28,7 +28,9 @@ extension NameTable {
     let hash = UInt32(truncatingIfNeeded: name.hash(by: secret))
     var index = Int(hash & mask)
     while cells[index] != 0 {
-      if (cells[index] ^ hash) & ~mask == 0, store.name(slot(at: index)).hasSameBytes(as: name) {
+      if (cells[index] ^ hash) & ~mask == 0,
+        store.records[slot(at: index)].id.name.hasSameBytes(as: name)
+      {
         return slot(at: index)
       }
       index = next(index)
@@ -80,7 +82,7 @@ extension NameTable {
   private func slot(at index: Int) -> Int { Int(cells[index] & mask) - 1 }
 
   private func hash(_ slot: Int, in store: MemberStore) -> UInt32 {
-    UInt32(truncatingIfNeeded: store.nameHash(slot, by: secret))
+    UInt32(truncatingIfNeeded: store.records[slot].id.name.hash(by: secret))
   }
 
   private func cell(of target: Int, in store: MemberStore) -> Int {

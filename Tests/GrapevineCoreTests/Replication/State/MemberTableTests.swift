@@ -160,31 +160,6 @@ import Testing
     #expect(first.departureAge(now: now) == 6_000 && second.departureAge(now: now) == 1_000)
   }
 
-  @Test func `a member is stored packed until the node knows more than its identity`() {
-    var table = MemberTable(hash: Samples.hash)
-    for index in 0..<100 { table.insert(Samples.record("member \(index)")) }
-    let fingerprint = table.fingerprint
-    #expect(table.packedCount == 99)
-    for slot in 1..<90 { table.recordHeard(slot, at: Instant(nanoseconds: 1)) }
-    table.checkInvariants()
-    #expect(table.packedCount == 10 && table.fingerprint == fingerprint)
-    #expect((0..<100).allSatisfy { table[$0].id.name == "member \($0)" })
-  }
-
-  @Test func `a packed member is encoded like its full record`() {
-    var random = Xoshiro256(seed: Environment.firstSeed)
-    var table = MemberTable(hash: Samples.hash)
-    table.insert(Samples.record())
-    for slot in 1...100 {
-      let record = Self.record(&random)
-      table.insert(record)
-      var (packed, whole, owed) = ([UInt8](), [UInt8](), PendingSection.newMember(record.key))
-      _ = record.write(&owed, to: &whole, limit: 999, share: 999, entryLimit: 999, now: .zero)
-      let isPacked = table.writeIfPacked(slot, key: record.key, to: &packed)
-      #expect(isPacked == (record.endpoint.scope == 0) && packed == (isPacked ? whole : []))
-    }
-  }
-
   @Test func `the table lists the 32 most recently heard members while they are live`() {
     var table = MemberTable(hash: Samples.hash)
     for slot in 0..<34 {
