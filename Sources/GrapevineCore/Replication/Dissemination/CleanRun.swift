@@ -2,7 +2,7 @@
 ///
 /// If a share p of packets is lost, a single copy misses one of N members in about N × p of all
 /// writes. But a run of 16 × N changes then has a chance of e^(−16 × N × p). The product is at most
-/// 2.3 %, whatever p is.
+/// 2.3 %, whatever p is. The single copy nearly halves the traffic of steady writes.
 struct CleanRun: Sendable {
   private var length: Int = 0
   /// The change that has ended the last run, and the length of that run.
