@@ -121,6 +121,5 @@ extension Replication {
   ) {
     guard flow.link.handleAck(ack.sequence, from: peer, &node), !isDetached else { return }
     flow.detach(network, &node)
-    if isDetached { writes.beginUpload(trees(network, node), &node) }
   }
 }

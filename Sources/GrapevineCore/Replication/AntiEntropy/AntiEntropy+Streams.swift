@@ -27,7 +27,6 @@ extension AntiEntropy {
 
   mutating func beginSync(on id: StreamID, _ node: inout LocalNode) {
     guard let session = node.streams.find(id), session.phase != .exchanging else { return }
-    if session.isInbound { answers.streamExpectedUntil = .zero }
     node.streams.begin(.exchanging, on: id)
     node.streams.recordProgress(at: node.clock, on: id)
     // Don't announce the peer if this node is joining alone. Every member that this node learns of

@@ -2,8 +2,6 @@
 struct PullAnswers: Sendable {
   var transfers: Transfers = Transfers()
   var parcels: Parcels = Parcels()
-  /// The time until which the last stream that this node has offered may still be opened.
-  var streamExpectedUntil: Instant = .zero
 
   /// The least share of an answer that a member gets in its turn, in bytes.
   ///
@@ -26,7 +24,6 @@ struct PullAnswers: Sendable {
     var (packets, flags) =
       pull.wantsParcel
       ? packParcel(pull, diff, for: peer, node) : packEntries(pull, diff, links, for: peer, &node)
-    if flags.contains(.stream), links.own != .free, !reserveStream(node) { flags.remove(.stream) }
     Signal.answer(pull.sequence, packetCount: UInt8(packets.count))
       .writeSection(of: node.key, to: &packets[packets.count - 1])
     Self.send(packets, flags: flags, to: target, &node)
@@ -184,17 +181,6 @@ struct PullAnswers: Sendable {
     queue += rest
     if node.injectedFaults.fires(at: .randomRotation) { node.random.shuffle(&queue) }
     return queue
-  }
-
-  /// Returns whether no other stream is being served.
-  ///
-  /// A peer that is refused can fetch the same entries from the other end of that stream.
-  private mutating func reserveStream(_ node: borrowing LocalNode) -> Bool {
-    guard node.clock >= streamExpectedUntil,
-      !node.streams.contains(where: { $0.isInbound && $0.purpose == .sync })
-    else { return false }
-    streamExpectedUntil = node.clock.advanced(by: node.interval.half)
-    return true
   }
 
   /// Returns whether the peer needs a snapshot, or lacks more than `streamThreshold` bytes.

@@ -11,8 +11,6 @@ struct StatePush: Sendable {
   /// The version of this node's state before its first unpushed change.
   private var base: Version?
   private var submissions: Submissions = Submissions()
-  /// The versions at the start of the last two periods of `rewindTime`, and when the last began.
-  private var checkpoints: (older: Version, newer: Version, at: Instant) = (.max, .max, .zero)
   /// Whether an unpushed change concerns locks or roles, and so must reach detached members too.
   private var isUrgent: Bool = false
   /// Whether members may lag behind this node even in a quiet cluster, because of a large change.
@@ -33,8 +31,6 @@ struct StatePush: Sendable {
   private static var bytesPerChange: Int { 200 }
   /// The maximum number of further copies under packet loss.
   private static var spareCopyLimit: Int { 3 }
-  /// How long it takes to notice a full link.
-  private static var rewindTime: TimeAmount { .milliseconds(750) }
   /// How long a detached node gathers its changes, to send fewer packets.
   private static var uploadPause: TimeAmount { .milliseconds(50) }
 
@@ -66,15 +62,6 @@ struct StatePush: Sendable {
   /// Records that a collector has pushed this node's changes up to a version.
   mutating func recordReturn(of version: Version, now: Instant) {
     submissions.recordReturn(of: version, turn: collector.turn, now: now)
-  }
-
-  /// Begins an upload with the latest changes, because the full link has probably dropped some.
-  mutating func beginUpload(_ trees: Trees, _ node: inout LocalNode) {
-    guard node.clock.since(checkpoints.at) < 2 * Self.rewindTime,
-      checkpoints.older < node.ownVersion
-    else { return }
-    upload.add(since: checkpoints.older)
-    continueUpload(trees, &node)
   }
 
   /// Queues this node's changes after version `base`; they leave at once unless others just did.
@@ -130,9 +117,6 @@ struct StatePush: Sendable {
     }
     guard base < version else { return }
     lastFlushAt = node.clock
-    if case let age = node.clock.since(checkpoints.at), age >= Self.rewindTime {
-      checkpoints = (age < 2 * Self.rewindTime ? checkpoints.newer : base, base, node.clock)
-    }
     let isQuiet = trees.link == .free && !isBusy(node)
     if isUrgent, !isQuiet || !trees.detached.isEmpty || hasOffered { preview.start(trees, &node) }
     guard trees.link != .full else {
