@@ -46,9 +46,7 @@ extension Engine {
   private func report(on slot: Int, _ backlog: Backlog, now: Instant) -> PeerReport {
     let record = node.members[slot]
     let observation = record.isLive ? detector.observations.index(of: record.key) : nil
-    let schedule = observation.map { detector.observations[$0] }.flatMap {
-      $0.isSample ? nil : $0.schedule
-    }
+    let schedule = observation.map { detector.observations[$0].schedule }
     let silence = record.heardAt == .zero ? nil : now.since(record.heardAt)
     let lag =
       record.announcedVersion > record.state.version

@@ -82,7 +82,7 @@ import Testing
     try simulation.requireConvergence(within: .seconds(30))
   }
 
-  @Test func `a random probe of a distant member without packets waits for its stream`() throws {
+  @Test func `a distant member without packets stays up in a larger cluster`() throws {
     let simulation = Simulation.cluster(8, seed: 1)
     try simulation.run(for: .seconds(3))
     #expect(try downs(blocking: [.outboundUDP], delay: 200, in: simulation, seconds: 150) == [])

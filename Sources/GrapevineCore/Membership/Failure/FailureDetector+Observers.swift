@@ -79,33 +79,9 @@ extension FailureDetector {
         previous.first?.key == key
         ? previous.removeFirst() : Observation(of: key, isInherited: isInherited, node)
       observation.setObservers(member.observers, rank: member.rank)
-      // A randomly sampled member has no timer once it has answered. Start a timer now that this
-      // node is one of its observers.
-      if observation.dueAt == .never, !observation.isSuspected {
-        observation.dueAt = node.clock.advanced(by: node.interval)
-        observation.probeAt = observation.dueAt.advanced(by: node.interval.half)
-      }
       current.append(observation)
     }
     observations = current + previous.filter { $0.shouldKeep(node.members) }
-  }
-
-  /// Probes a random unobserved member every 16 rounds, or every round during a mass failure.
-  ///
-  /// Members that crash together may be each other's observers, in which case no other node would
-  /// notice the crashes until the rings have changed. That isn't worth two connections per probe.
-  mutating func probeRandomMember(inRound round: UInt64, _ node: inout LocalNode) {
-    guard node.phase == .active else { return }
-    observations.removeAll { $0.isSample && $0.dueAt == .never && !$0.isSuspected }
-    guard round % 16 == 8 && !node.prefersContacts || massFailureStart(node.members) != nil,
-      let slot = node.randomLiveMember(),
-      !node.members.isSuspected(slot), node.members.heardAt(slot) < recentCutoff(node)
-    else { return }
-    let key = node.members.key(inSlot: slot)
-    guard observations.index(of: key) == nil else { return }
-    var sample = Observation(of: key, isInherited: true, node)
-    sample.isSample = true
-    observations.insert(sample, at: observations.firstIndex { $0.key > key } ?? observations.count)
   }
 }
 
@@ -117,15 +93,13 @@ extension Observation {
     }
     self.rank = rank
     otherObservers = observers.filter { $0 != observers[rank] }
-    isSample = false
   }
 
   /// Returns whether to keep the observation although this node is not one of the member's
   /// observers.
   ///
-  /// A node that suspects a member waits for its refutation, and the probe of a randomly sampled
-  /// member runs to completion.
+  /// A node that suspects a member waits for its refutation.
   fileprivate func shouldKeep(_ members: MemberTable) -> Bool {
-    (isSuspected || (isSample && probe != nil)) && members.isLive(key)
+    isSuspected && members.isLive(key)
   }
 }

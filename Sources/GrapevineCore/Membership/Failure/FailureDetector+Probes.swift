@@ -24,10 +24,6 @@ extension FailureDetector {
     observations[index].isInherited = false
     observations[index].probe = nil
     if observations[index].isSuspected { return }
-    guard !observations[index].isSample else {
-      observations[index].dueAt = .never
-      return
-    }
     let penalty =
       node.clock < observations[index].flapPenaltyEndsAt ? observations[index].flapPenalty : 1
     let phi = node.configuration.suspicionThreshold * health.multiplier * penalty
@@ -146,7 +142,7 @@ extension FailureDetector {
       isInherited: observations[index].isInherited
     )
     guard sendProbe(index, slot, first, &node) else { return }
-    if !observations[index].isSample { node.metrics.suspicions += 1 }
+    node.metrics.suspicions += 1
     observations[index].dueAt = node.clock.advanced(by: node.responseTimeout.half)
     guard !observations[index].isInherited else { return }
     probeByStream(index, slot, &node)
@@ -244,6 +240,17 @@ extension FailureDetector {
 
   private mutating func measureRoundTrip(to peer: MemberKey, _ node: inout LocalNode) {
     guard node.phase == .active, let slot = node.members.slot(of: peer) else { return }
+    timedPing.send(to: slot, &node)
+  }
+
+  /// Times a ping to a random unobserved member every 16 rounds.
+  ///
+  /// Timeouts and grace periods then fit a long path before the first heartbeat is missed.
+  mutating func measureRandomRoundTrip(inRound round: UInt64, _ node: inout LocalNode) {
+    guard round % 16 == 8, node.phase == .active, !node.prefersContacts,
+      let slot = node.randomLiveMember(),
+      observations.index(of: node.members.key(inSlot: slot)) == nil
+    else { return }
     timedPing.send(to: slot, &node)
   }
 

@@ -38,13 +38,11 @@ extension FailureDetector {
 
   /// Returns whether a probe waits for its stream, even if that ends after the probe's timeout.
   ///
-  /// It does if packets may be blocked, or if it samples a member that has refuted before.
+  /// It does if packets may be blocked.
   private func awaitsStream(_ observation: Observation, _ node: borrowing LocalNode) -> Bool {
     let lifetime = Self.streamAnswerLifetime * node.interval
     if let streamAnswerAt, node.clock.since(streamAnswerAt) < lifetime { return true }
-    guard let slot = node.members.slot(of: observation.key) else { return false }
-    return observation.isSample && node.members.status(slot).incarnation > 0
-      || comebacks.isUnheard(observation.key, node.members)
+    return comebacks.isUnheard(observation.key, node.members)
   }
 
   /// Suspects an observed member, and returns its key if that changed its status.

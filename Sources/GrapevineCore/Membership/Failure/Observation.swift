@@ -22,8 +22,6 @@ package struct Observation: Sendable {
   /// The relay through which the member last answered.
   package var relay: MemberKey?
   var pings: PingCounts = PingCounts()
-  /// Whether the member was picked for a single random probe, and is dropped once it answers.
-  package var isSample = false
   /// Whether the member may have lost another observer and has not been heard from since.
   package var isInherited: Bool
 

@@ -1,4 +1,4 @@
-/// Measures the round trip with a separate ping when the answer to a probe arrives late.
+/// Measures the round trip with a ping of its own, such as after a late answer to a probe.
 ///
 /// A late answer to a probe has three possible causes: a lost first ping, a pause of the member, or
 /// a long path. Only a long path also delays the answer to a new ping.

@@ -60,7 +60,7 @@ struct Liveness: Sendable {
     for index in watches.indices.reversed() {
       let key = watches[index].key
       guard let slot = node.members.slot(of: key), node.members.isLive(slot),
-        watchesAll || observations.index(of: key).map({ observations[$0].isSample }) == false
+        watchesAll || observations.index(of: key) != nil
       else {
         Self.abort(watches.remove(at: index), &node.streams)
         continue
@@ -70,9 +70,7 @@ struct Liveness: Sendable {
       guard node.connections.delay < node.interval.quarter else { continue }
       watches[index].state = .connecting(node.open(.liveness, to: slot, for: .liveness))
     }
-    for observation in observations where !observation.isSample {
-      watch(observation.key, now: node.clock)
-    }
+    for observation in observations { watch(observation.key, now: node.clock) }
     guard watchesAll, watches.count < node.members.liveCount - 1 else { return }
     for key in node.livePeers { watch(key, now: node.clock) }
   }
