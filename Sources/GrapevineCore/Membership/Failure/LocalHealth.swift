@@ -1,6 +1,7 @@
 /// Tracks whether this process runs on time, and delays its suspicions while it runs late.
 ///
-/// This is the local health multiplier of Lifeguard (Dadgar, Phillips, Currey 2017).
+/// This is the local health multiplier of Lifeguard (Dadgar, Phillips, Currey 2017). Processes that
+/// keep stalling start several times as many needless probes without it.
 package struct LocalHealth: Sendable {
   private let limit: Int
   /// Rises with each late tick; zero if the process runs on time.
