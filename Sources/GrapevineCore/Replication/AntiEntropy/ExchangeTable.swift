@@ -15,6 +15,7 @@ package struct Exchange: Sendable {
 
   /// Returns whether packets can't even compare the two nodes, so that a stream has to.
   ///
+  /// No ``Gap`` exists then, because the node can't learn which versions it lacks.
   /// A link that is filling up also delays answers, but flow control notices that within a second.
   func isStuck(_ node: borrowing LocalNode) -> Bool {
     if let (count, since, _) = vainRequests, count >= Self.stuckThreshold,

@@ -21,7 +21,8 @@ struct FailedPulls: Sendable {
 
   /// Returns whether answers keep getting lost, and none brings anything.
   ///
-  /// A full link loses only some of the answers.
+  /// A full link loses only some of the answers. Without this rule, a loaded node behind a broken
+  /// path waits nearly half a minute for updates.
   func isPathBroken(at now: Instant) -> Bool {
     losses.last.since(losses.first) >= Gap.streamDelay && now.since(losses.last) < Gap.streamDelay
   }
