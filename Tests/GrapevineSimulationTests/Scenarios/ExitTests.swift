@@ -96,6 +96,16 @@ import Testing
     #expect(simulation.engine(at: 1).livenessCounts == (3, 3))
   }
 
+  @Test func `observers reconnect after resets during the handshake`() throws {
+    let simulation = try Self.settled(4)
+    for _ in 0..<1_000 {
+      simulation.resetStreams(of: 1)
+      try simulation.run(for: .milliseconds(3))
+    }
+    try simulation.run(for: .seconds(10))
+    #expect(simulation.engine(at: 1).livenessCounts == (3, 3))
+  }
+
   @Test func `an observer opens no liveness connection while its dials are slow`() throws {
     let simulation = try Self.settled(4)
     simulation.mutate(1) { engine, _ in engine.recordDialDelay(.seconds(10)) }
