@@ -78,7 +78,7 @@ import Testing
 
   @Test(arguments: [
     (64, [64]), (99, [64, 99]), (100, [64, 100]), (500, [64, 100, 500]),
-    (1_000, [64, 100, 1_000]), (10_000, [64, 100, 1_000, 10_000]),
+    (1_000, [64, 100, 1_000]), (4_000, [64, 100, 1_000, 4_000]),
   ])
   func `the requested size is measured, as are the standard sizes below it`(
     nodes: Int,
@@ -89,7 +89,7 @@ import Testing
 
   @Test func `unsupported sizes and options are rejected with an explanation`() {
     #expect(failure(["scale", "--nodes=63"])?.contains("for scale it must be at least 64") == true)
-    #expect(failure(["scale", "--nodes=10001"])?.contains("at most 10000") == true)
+    #expect(failure(["scale", "--nodes=4001"])?.contains("at most 4000") == true)
     #expect(failure(["scale", "--network=loopback"])?.contains("doesn't apply to scale") == true)
     #expect(failure(["scale", "--loss=0.1"])?.contains("doesn't apply to scale") == true)
   }

@@ -162,7 +162,7 @@ extension Options {
     case .peers where nodes < 2 * runs + 4: "at least \(2 * runs + 4) with --runs \(runs)"
     case .messages where hasProbes && nodes < 4: "at least 4 with --probes, which kills nodes"
     // Memory grows quadratically with the number of nodes.
-    case .scale where !(64...10_000 ~= nodes): "at least 64 and at most 10000, which takes 5 GB"
+    case .scale where !(64...4_000 ~= nodes): "at least 64 and at most 4000, which takes 4 GB"
     case _ where nodes < zoneCount: "at least \(zoneCount), one for each zone"
     default: nil
     }

@@ -229,8 +229,8 @@ extension Scenario {
     Simulates clusters of \(ScaleSweep.sizes.map(String.init).joined(separator: ", ")) nodes, \
     as far as these are below --nodes, and one of --nodes. All nodes join through the first one \
     at once. Then follow as many updates as --runs says and \(ScaleSweep.crashCount) crashes, \
-    one after another. Memory and seconds are this machine's; 10,000 nodes take about 10 minutes \
-    and 5 GB. Below each row stands what a model predicts from the configuration. The last \
+    one after another. Memory and seconds are this machine's; 4,000 nodes take about 4 GB. \
+    Below each row stands what a model predicts from the configuration. The last \
     table is the memory of a member by its number of keys.
     """,
   ]

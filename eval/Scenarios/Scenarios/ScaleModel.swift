@@ -79,9 +79,9 @@ struct ScaleModel: Sendable {
   static let pingSize = 34.0
   /// The bytes of memory for a member without entries.
   ///
-  /// This covers its packed name and address, its position in the sort order, its cell in the name
-  /// index, and spare array capacity.
-  static let memoryPerMember = 52.0
+  /// This covers its record, its position in the sort order, its cell in the name index, and spare
+  /// array capacity.
+  static let memoryPerMember = 230.0
   /// The bytes of memory for a simulated node, excluding its members.
   static let memoryPerNode = 20_000.0
 }

@@ -5,7 +5,7 @@ internal import GrapevineCore
 /// Measures clusters of increasing size, and compares them with the predictions of ``ScaleModel``.
 final class ScaleSweep: Experiment {
   /// The standard cluster sizes, which are measured if they are below `--nodes`.
-  static let sizes = [64, 100, 1_000, 10_000]
+  static let sizes = [64, 100, 1_000]
 
   /// Returns the standard sizes below `nodes`, followed by `nodes` itself.
   static func sizes(upTo nodes: Int) -> [Int] { sizes.filter { $0 < nodes } + [nodes] }
