@@ -4,12 +4,13 @@ extension String {
   ///
   /// These often surround a value that was read from a file or split from a comma-separated list.
   package var trimmed: String {
+    // Every read of a member's key trims its name, so the usual name is not decoded.
+    if utf8.first?.isVisibleASCII == true, utf8.last?.isVisibleASCII == true { return self }
     let scalars = unicodeScalars
     guard let first = scalars.firstIndex(where: { !$0.isBlank }),
       let last = scalars.lastIndex(where: { !$0.isBlank })
     else { return "" }
-    let isUnchanged = first == scalars.startIndex && scalars.index(after: last) == scalars.endIndex
-    return isUnchanged ? self : String(scalars[first...last])
+    return String(scalars[first...last])
   }
 
   /// The string with invisible and control characters escaped, such as `\r` or `\u{feff}`.
@@ -83,4 +84,6 @@ extension Unicode.Scalar {
 extension UInt8 {
   /// The byte as two hexadecimal digits.
   package var hexadecimal: String { (self < 16 ? "0" : "") + String(self, radix: 16) }
+
+  fileprivate var isVisibleASCII: Bool { UInt8(ascii: "!")...UInt8(ascii: "~") ~= self }
 }
