@@ -9,11 +9,12 @@ extension Engine {
     if node.clock >= detector.rings.dueAt { detector.updateRings(&node) }
     pushRefutation(detector.checkReachability(&node))
     if detector.damping.isActive != locks.grace.isDamped { locks.toggleDamping(&node) }
-    var pass = detector.beginPass()
+    var pass = detector.beginPass(trustingObservers: !locks.isInUse)
     while let finding = detector.next(&pass, &node) {
       messaging.membersDidChange(at: node.clock)
       switch finding {
       case .pushStatus(let key): pushStatus(of: key)
+      case .pushExit(let key, let isChecked): pushExit(of: key, isChecked: isChecked)
       case .declaredDown(let key, let detection, let isAnnouncer):
         locks.handleDeparture(of: key, detection == .exit ? .ended : departure(of: key), &node)
         if isAnnouncer { pushStatus(of: key) } else if detection != .exit { announceUpdate() }
@@ -34,7 +35,13 @@ extension Engine {
     guard let key = liveness.handleClose(closure, of: id, &node),
       detector.handleExit(of: key, &node)
     else { return }
-    announceUpdate(after: statuses.add(exit: key, networkHealth, &node))
+    // Members with locks check for themselves, and would only lose time by waiting for this node.
+    guard locks.isInUse || !detector.exits.holdMark(about: key, node) else { return }
+    pushExit(of: key, isChecked: false)
+  }
+
+  private mutating func pushExit(of key: MemberKey, isChecked: Bool) {
+    announceUpdate(after: statuses.add(exit: key, isChecked: isChecked, networkHealth, &node))
   }
 
   /// Accepts or refuses an observer's liveness connection.

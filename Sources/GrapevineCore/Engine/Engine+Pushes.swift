@@ -20,7 +20,7 @@ extension Engine {
     {
       statuses.forward(head, bytes, start, replication.trees(network, node), &node)
     }
-    var (hasProgress, hasStatus) = (false, false)
+    var (hasProgress, hasStatus, hasCheckedMark) = (false, false, false)
     var behind: [MemberKey] = []
     while !reader.isAtEnd {
       guard let section = try? Section.readValidated(bytes, &reader) else { break }
@@ -30,6 +30,7 @@ extension Engine {
       if outcome.isBehind { behind.append(section.key) }
       guard isFromMember else { continue }
       if let mark = section.exit { detector.record(mark, of: section.key, &node) }
+      hasCheckedMark = hasCheckedMark || section.exit?.isChecked == true
       replication.handleSignal(of: section, bytes, isShared: isShared, from: peer, network, &node)
       replication.record(section, outcome, after: head, isShared: isShared, from: peer, &node)
     }
@@ -39,6 +40,8 @@ extension Engine {
       node.metrics.pushesNew += 1
       node.metrics.pushHopsLast = Int(head.hops)
       announceProgress(hasStatus: hasStatus)
+      // No second copy follows, and its absence must not pass for a loss.
+      if hasCheckedMark { heartbeats.recordRepeatedPush() }
     } else if hasStatus, behind.isEmpty {
       heartbeats.recordRepeatedPush()
     }

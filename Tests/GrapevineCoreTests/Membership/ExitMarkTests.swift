@@ -22,13 +22,13 @@ struct ExitMarkTests {
     #expect(stage.isDown(0) == true)
   }
 
-  @Test(arguments: [true, false])
-  func `marks with the reserved field count like any others`(hasEnded: Bool) {
+  @Test func `two checked marks bring a member down without a connection`() {
     var stage = Self.stage()
-    if hasEnded { stage.mute(0) }
-    for observer in [1, 2] { stage.pushExit(of: 0, by: observer, followedBy: [13, 0, 0, 0]) }
-    stage.run(for: .milliseconds(100))
-    #expect(stage.isDown(0) == hasEnded)
+    stage.mute(0)
+    stage.run(for: .milliseconds(10))
+    for observer in [1, 2] { stage.pushExit(of: 0, by: observer, isChecked: true) }
+    stage.run(for: .milliseconds(1))
+    #expect(stage.isDown(0) == true && !stage.opened.contains { $0.member == 0 })
   }
 
   @Test(arguments: [true, false])
@@ -36,10 +36,28 @@ struct ExitMarkTests {
     var stage = Self.stage()
     if hasEnded { stage.mute(0) }
     stage.run(for: .milliseconds(10))
-    stage.pushExit(of: 0, by: 1)
+    stage.pushExit(of: 0, by: 1, isChecked: true)
     stage.push(2, about: 0, MemberStatus(state: .down))
     stage.run(for: .milliseconds(10))
     #expect(stage.isDown(0) == hasEnded)
+  }
+
+  enum Doubt: CaseIterable {
+    case oneObserver, oneUnchecked, heardSince, usesLocks
+  }
+
+  @Test(arguments: Doubt.allCases)
+  func `checked marks don't bring down a running member if there is a doubt`(doubt: Doubt) {
+    var stage = Self.stage()
+    if doubt == .usesLocks {
+      stage.engine.claimLock(LockID(prefix: "test", key: "key"), now: stage.now)
+    }
+    stage.run(for: .milliseconds(10))
+    stage.pushExit(of: 0, by: 1, isChecked: true)
+    if doubt == .heardSince { stage.push(0, about: 3, MemberStatus()) }
+    stage.pushExit(of: 0, by: doubt == .oneObserver ? 1 : 2, isChecked: doubt != .oneUnchecked)
+    stage.run(for: .milliseconds(100))
+    #expect(stage.isDown(0) == false)
   }
 
   enum Gap: CaseIterable {
@@ -106,13 +124,12 @@ struct ExitMarkTests {
 
 extension Stage {
   /// Delivers an observer's push that suspects a member and carries an exit mark.
-  fileprivate mutating func pushExit(of index: Int, by observer: Int, followedBy: [UInt8] = []) {
+  fileprivate mutating func pushExit(of index: Int, by observer: Int, isChecked: Bool = false) {
     var body: [UInt8] = []
     PushHeader(hops: 1, arc: Arc(lower: key(observer), upper: key(observer))).write(to: &body)
     body += Self.section(of: members[index].id, index, MemberStatus(suspectedBy: [key(observer)]))
     let head = Section.begin(key(index), in: &body)
-    ExitMark(incarnation: 0, observer: key(observer)).write(to: &body)
-    body += followedBy
+    ExitMark(incarnation: 0, observer: key(observer), isChecked: isChecked).write(to: &body)
     Section.end(head, in: &body)
     send(observer, .push, body)
   }

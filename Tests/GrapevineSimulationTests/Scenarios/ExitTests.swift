@@ -43,6 +43,33 @@ import Testing
     #expect(Self.detections(simulation).allSatisfy { $0 == Array(repeating: .exit, count: killed) })
   }
 
+  @Test func `only its observers check a killed process`() throws {
+    let simulation = try Self.settled(32)
+    let before = simulation.nodeIndices.map(simulation.traffic(of:))
+    simulation.crash(1, .process)
+    try simulation.run(for: .milliseconds(10))
+    #expect(Self.detections(simulation).allSatisfy { $0 == [.exit] })
+    let nodes = simulation.liveNodes
+    #expect(nodes.count { simulation.traffic(of: $0).streamsOut > before[$0].streamsOut } == 3)
+    try simulation.run(for: .milliseconds(100))
+    let packets = nodes.map { simulation.traffic(of: $0).packetsOut - before[$0].packetsOut }
+    #expect(packets.reduce(0, +) <= 6 * 32)
+  }
+
+  @Test func `the others check a killed process if its observers get no answer`() throws {
+    let (rehearsal, simulation) = try (Self.settled(8), Self.settled(8))
+    for each in [rehearsal, simulation] { each.crash(1, .process) }
+    try rehearsal.run(for: .milliseconds(10))
+    let observers = rehearsal.liveNodes.filter {
+      rehearsal.traffic(of: $0).streamsOut > simulation.traffic(of: $0).streamsOut
+    }
+    for node in observers {
+      simulation.setLink(between: node, and: 1, LinkRule(latency: .fixed(.seconds(1))))
+    }
+    try simulation.run(for: .milliseconds(50))
+    #expect(observers.count == 3 && Self.detections(simulation).count { $0 == [.exit] } == 4)
+  }
+
   @Test func `the last survivor detects exits without a second observer`() throws {
     let simulation = try Self.settled(3)
     simulation.crash(1, .process)

@@ -4,21 +4,26 @@
 package struct ExitMark: Sendable, Hashable {
   package var incarnation: UInt64
   package var observer: MemberKey
+  /// Whether the observer has also found the member's port closed, and its ping unanswered.
+  package var isChecked: Bool
 
   /// The maximum size of a section that contains only an exit mark, in bytes.
-  static let sectionSize = Section.overhead + 10 + 8
+  static let sectionSize = Section.overhead + 10 + 8 + 4
 
-  package init(incarnation: UInt64, observer: MemberKey) {
+  package init(incarnation: UInt64, observer: MemberKey, isChecked: Bool = false) {
     self.incarnation = incarnation
     self.observer = observer
+    self.isChecked = isChecked
   }
 
-  /// Writes the field, with its tag.
+  /// Writes the fields, with their tags.
   package func write(to bytes: inout [UInt8]) {
     let field = Section.begin(tag: Section.Tag.exit, in: &bytes)
     bytes.appendVarint(incarnation)
     bytes.appendFixed(observer.rawValue, size: 8)
     Section.end(field, in: &bytes)
+    guard isChecked else { return }
+    Section.end(Section.begin(tag: Section.Tag.checked, in: &bytes), in: &bytes)
   }
 
   static func read(

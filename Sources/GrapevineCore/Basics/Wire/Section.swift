@@ -64,7 +64,7 @@ package struct Section: Sendable {
     package static let answer: UInt8 = 10
     package static let preview: UInt8 = 11
     package static let hints: UInt8 = 12
-    // Tag 13 is reserved.
+    package static let checked: UInt8 = 13
     package static let longPiece: UInt8 = 14
     package static let wantsHints: UInt8 = 15
     package static let isolation: UInt8 = 16
@@ -134,6 +134,7 @@ package struct Section: Sendable {
       case Tag.exit:
         guard case nil = exit else { throw .malformed }
         exit = try ExitMark.read(bytes, &field)
+      case Tag.checked: exit?.isChecked = true
       case Tag.turn...Tag.hints, Tag.longPiece...Tag.isolation:
         guard case nil = signal else { throw .malformed }
         signal = try Signal.read(tag, bytes, &field)

@@ -3,14 +3,27 @@
 ///
 /// Two observers must have seen their liveness connection close. A check pings the member and
 /// connects to it. It passes if the connection is refused or another instance answers, and the ping
-/// gets no reply.
+/// gets no reply. The checks of two observers can stand in for this node's own. That halves the
+/// packets that a kill costs in `eval peers`.
 struct ExitChecks: Sendable {
+  /// What a check has led to.
+  enum Outcome {
+    /// This node must now push the mark that it has held back.
+    case mark(MemberKey, isChecked: Bool)
+    case exited(slot: Int)
+  }
+
   private struct Check: Sendable {
     let key: MemberKey
-    let firstObserver: MemberKey
+    let first: ExitMark
     /// The time from which a packet shows that the member may still run.
     var silentSince: Instant
     var isConfirmed = false
+    /// Whether the first two marks were checked ones.
+    var isCheckedByOthers: Bool = false
+    var hasPassed: Bool = false
+    /// Until when this node holds its own mark back, while it checks.
+    var markDueAt: Instant = .never
     var attemptCount = 0
     var stream: StreamID?
     /// Whether the last connection attempt showed that the member no longer listens on its port.
@@ -18,7 +31,7 @@ struct ExitChecks: Sendable {
     var dueAt = Instant.never
 
     mutating func confirm(at now: Instant) {
-      if !isConfirmed { dueAt = now }
+      if !isConfirmed, attemptCount == 0 || hasPassed { dueAt = now }
       isConfirmed = true
     }
   }
@@ -40,7 +53,7 @@ struct ExitChecks: Sendable {
   var count: Int { checks.count }
 
   @inline(__always)
-  var nextDue: Instant { checks.reduce(.never) { min($0, $1.dueAt) } }
+  var nextDue: Instant { checks.reduce(.never) { min($0, min($1.dueAt, $1.markDueAt)) } }
 
   /// Records that an observer saw its liveness connection to a suspected member close.
   ///
@@ -53,19 +66,37 @@ struct ExitChecks: Sendable {
     at now: Instant
   ) {
     if checks.count < Self.limit, !checks.contains(where: { $0.key == key }) {
-      checks.append(Check(key: key, firstObserver: mark.observer, silentSince: now))
+      checks.append(Check(key: key, first: mark, silentSince: now))
     }
     let last = exchange(&lastMark, with: (key, now))
     let isGroup = last.map { $0.key != key && now.since($0.at) < Self.groupTime } == true
     for index in checks.indices where !checks[index].isConfirmed {
-      let isSecond = checks[index].key == key && checks[index].firstObserver != mark.observer
-      if isSecond || !needsSecond || isGroup { checks[index].confirm(at: now) }
+      let check = checks[index]
+      let isSecond = check.key == key && check.first.observer != mark.observer
+      guard isSecond || !needsSecond || isGroup else { continue }
+      checks[index].confirm(at: now)
+      checks[index].isCheckedByOthers = isSecond && check.first.isChecked && mark.isChecked
     }
   }
 
   /// Takes a report that a member is down in place of its second mark, which may have been lost.
   mutating func recordReport(about key: MemberKey, at now: Instant) {
     if let index = checks.firstIndex(where: { $0.key == key }) { checks[index].confirm(at: now) }
+  }
+
+  /// Checks a member before this node pushes its mark; returns false if that would help nobody.
+  mutating func holdMark(about key: MemberKey, _ node: borrowing LocalNode) -> Bool {
+    guard node.configuration.observerCount > 1,
+      let index = checks.firstIndex(where: { $0.key == key && $0.attemptCount == 0 })
+    else { return false }
+    let time = Self.attemptLimit * Self.ackTimeout(roundTrip: node.roundTrip)
+    checks[index].markDueAt = node.clock.advanced(by: min(time, node.interval))
+    (checks[index].dueAt, checks[index].isCheckedByOthers) = (node.clock, false)
+    return true
+  }
+
+  private static func ackTimeout(roundTrip: TimeAmount) -> TimeAmount {
+    max(2 * roundTrip, minimumAckTimeout)
   }
 
   /// Ends the check of a member that is no longer suspected in the same incarnation.
@@ -93,8 +124,7 @@ struct ExitChecks: Sendable {
     case .success, .failure(.refused):
       let roundTrip = max(node.clock.since(check.silentSince), node.roundTrip)
       checks[index].isPortGone = true
-      let timeout = max(2 * roundTrip, Self.minimumAckTimeout)
-      checks[index].dueAt = check.silentSince.advanced(by: timeout)
+      checks[index].dueAt = check.silentSince.advanced(by: Self.ackTimeout(roundTrip: roundTrip))
     case .failure(.interrupted):
       // A dying process may close its listener last, which resets the connections in its backlog.
       let delay = TimeAmount.microseconds(500) * (1 << (2 * check.attemptCount - 2))
@@ -103,14 +133,24 @@ struct ExitChecks: Sendable {
     }
   }
 
-  /// Runs the attempts that are due, and returns the slot of the next member whose check passes.
-  mutating func nextExited(_ node: inout LocalNode) -> Int? {
+  /// Runs the attempts that are due, and returns the next outcome.
+  mutating func next(trustingOthers: Bool, _ node: inout LocalNode) -> Outcome? {
     while let index = checks.firstIndex(where: { $0.dueAt <= node.clock }) {
       let check = checks[index]
       checks[index].dueAt = .never
       guard node.phase == .active, let slot = node.members.slot(of: check.key) else { continue }
       // A packet received since the ping may have been sent before the exit, so try again.
-      if check.isPortGone, node.members.heardAt(slot) < check.silentSince { return slot }
+      checks[index].hasPassed =
+        (check.isPortGone || trustingOthers && check.isCheckedByOthers && check.attemptCount == 0)
+        && node.members.heardAt(slot) < check.silentSince
+      if checks[index].hasPassed {
+        guard check.markDueAt == .never else {
+          (checks[index].markDueAt, checks[index].dueAt) = (.never, node.clock)
+          return .mark(check.key, isChecked: true)
+        }
+        if check.isConfirmed { return .exited(slot: slot) }
+        continue
+      }
       guard check.attemptCount < Self.attemptLimit, node.pingWithStatus(slot) else { continue }
       let deadline = node.clock.advanced(by: node.responseTimeout)
       checks[index].stream = node.open(.ping, to: slot, for: .exitCheck, deadline: deadline)
@@ -118,6 +158,8 @@ struct ExitChecks: Sendable {
       checks[index].silentSince = node.clock
       checks[index].isPortGone = false
     }
-    return nil
+    guard let index = checks.firstIndex(where: { $0.markDueAt <= node.clock }) else { return nil }
+    checks[index].markDueAt = .never
+    return .mark(checks[index].key, isChecked: false)
   }
 }

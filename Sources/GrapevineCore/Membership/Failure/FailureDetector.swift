@@ -106,6 +106,8 @@ extension FailureDetector {
     /// This node must push the member's status, because it suspects the member or announces it as
     /// down.
     case pushStatus(MemberKey)
+    /// This node must push its exit mark for the member.
+    case pushExit(MemberKey, isChecked: Bool)
     /// This node has declared a member down, and may be the one to push that.
     case declaredDown(MemberKey, by: Detection, isAnnouncer: Bool)
     /// The member in the given slot was reported down, and did not refute the report in time.
@@ -115,17 +117,24 @@ extension FailureDetector {
   /// The cursor of one pass over all due observations and suspicions.
   struct Pass: Sendable {
     var remainingObservations: Range<Int>
+    /// Whether the checks of two observers are enough to show an exit.
+    let trustsObservers: Bool
     var suspicionIndex = 0
     var hasEvaluatedSuspicions = false
     /// The cached result of `lastHeardFromHealthyPeer`; nil until it is computed.
     var peerHeardAt: Instant??
   }
 
-  func beginPass() -> Pass { Pass(remainingObservations: observations.indices) }
+  mutating func beginPass(trustingObservers: Bool) -> Pass {
+    Pass(remainingObservations: observations.indices, trustsObservers: trustingObservers)
+  }
 
   /// Continues the pass until the next finding; returns nil when the pass is complete.
   mutating func next(_ pass: inout Pass, _ node: inout LocalNode) -> Finding? {
-    if let slot = exits.nextExited(&node) {
+    switch exits.next(trustingOthers: pass.trustsObservers, &node) {
+    case nil: break
+    case .mark(let key, let isChecked): return .pushExit(key, isChecked: isChecked)
+    case .exited(let slot):
       // Every node has the same marks, so no push is needed.
       declareDown(slot, by: .exit, &node)
       return .declaredDown(node.members.key(inSlot: slot), by: .exit, isAnnouncer: false)

@@ -3,7 +3,7 @@ package struct PendingPush: Sendable {
   /// Members whose status has changed.
   package var statuses: [MemberKey] = []
   /// The members in `statuses` whose liveness connection to this node has ended.
-  var exits: [MemberKey] = []
+  var exits: [(key: MemberKey, isChecked: Bool)] = []
   /// New members that other nodes may not know yet.
   package var newMembers: [MemberKey] = []
   var dueAt = Instant.never

@@ -5,6 +5,9 @@ struct PushSections: Sendable {
   private(set) var isRateLimited = true
   private(set) var includesSelf = false
   private(set) var hasMark: Bool = false
+  /// Whether the push has only one member's status, and a checked exit mark for it.
+  private(set) var isOneCheckedMark: Bool = false
+  private var memberCount: Int = 0
   private let limit: Int
   private let own: MemberKey
 
@@ -20,13 +23,14 @@ struct PushSections: Sendable {
   }
 
   /// Adds an exit mark for a member, if the mark fits and this node still suspects the member.
-  mutating func addExitMark(for record: MemberRecord) {
+  mutating func addExitMark(for record: MemberRecord, isChecked: Bool) {
     guard bytes.count + ExitMark.sectionSize <= limit, record.status.suspectedBy.contains(own)
     else { return }
     let mark = Section.begin(record.key, in: &bytes)
-    ExitMark(incarnation: record.status.incarnation, observer: own).write(to: &bytes)
+    ExitMark(incarnation: record.status.incarnation, observer: own, isChecked: isChecked)
+      .write(to: &bytes)
     Section.end(mark, in: &bytes)
-    hasMark = true
+    (hasMark, isOneCheckedMark) = (true, isChecked && memberCount == 1)
   }
 
   /// Adds a member's pending section if all of it fits, and otherwise adds nothing.
@@ -52,6 +56,7 @@ struct PushSections: Sendable {
     guard outcome != .complete else {
       isRateLimited = isRateLimited && !isExemptFromLimit
       includesSelf = includesSelf || record.key == own
+      (memberCount, isOneCheckedMark) = (memberCount + 1, false)
       return .complete
     }
     bytes.removeLast(bytes.count - start)

@@ -55,10 +55,14 @@ extension StatusPush {
   /// Pushes a member's status with this node's ``ExitMark``.
   mutating func add(
     exit key: MemberKey,
+    isChecked: Bool,
     _ outlook: NetworkHealth,
     _ node: inout LocalNode
-  ) -> PushOutcome {
-    if !pending.exits.contains(key) { pending.exits.append(key) }
+  )
+    -> PushOutcome
+  {
+    pending.exits.removeAll { $0.key == key }
+    pending.exits.append((key, isChecked))
     pending.add(status: key)
     // After a pause, the member would be down here, and others would challenge that instead.
     nextPushAt = node.clock
@@ -146,7 +150,9 @@ extension StatusPush {
         section.replica = node.members.state(slot).progress
         _ = sections.add(section, node.members[slot], now: node.clock)
       }
-      if updates.exits.contains(key) { sections.addExitMark(for: node.members[slot]) }
+      if let exit = updates.exits.first(where: { $0.key == key }) {
+        sections.addExitMark(for: node.members[slot], isChecked: exit.isChecked)
+      }
       isComplete = isComplete && outcome == .complete
     }
     return (sections.isEmpty || startPush(sections, outlook, &node)) && isComplete
@@ -160,7 +166,10 @@ extension StatusPush {
   ) -> Bool {
     let configuration = node.configuration
     guard count < configuration.pushLimit else { return false }
-    let treeCount = isFlooded(outlook, node) ? 1 : outlook.treeCount(node)
+    // Any two of the three observers' marks are enough, so the third takes the place of a tree.
+    let omittedTreeCount = sections.isOneCheckedMark && configuration.observerCount > 2 ? 1 : 0
+    let treeCount =
+      isFlooded(outlook, node) ? 1 : max(1, outlook.treeCount(node) - omittedTreeCount)
     if sections.isRateLimited {
       // This node's refutation and its marks ignore the budget, because no other node has them.
       let cost = min(treeCount * configuration.pushFanout, membershipBudget.capacity)

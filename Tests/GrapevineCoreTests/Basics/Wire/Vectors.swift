@@ -11,7 +11,8 @@ enum Vectors {
       ("label", labelBytes), ("key", keyBytes), ("varint", varints), ("heartbeat", heartbeat),
       ("digest-entries", digestOfEntries), ("digest-fingerprint", digestOfSums),
       ("digest-wanted", digestOfWanted), ("digest-pull", pull), ("delta", delta),
-      ("delta-accused", accused), ("push", push), ("section-exit", exit),
+      ("delta-accused", accused), ("push", push), ("section-exit", exit(isChecked: false)),
+      ("section-exit-checked", exit(isChecked: true)),
       ("push-local", submission(isLocal: true)), ("push-submission", submission(isLocal: false)),
       ("section-detached", notice), ("section-piece", piece),
       ("delta-answer", answer), ("section-receipt", receipt), ("section-preview", preview),
@@ -95,10 +96,10 @@ enum Vectors {
     return bytes
   }
 
-  private static var exit: [UInt8] {
+  private static func exit(isChecked: Bool) -> [UInt8] {
     var bytes: [UInt8] = []
     let head = Section.begin(MemberKey(bob), in: &bytes)
-    ExitMark(incarnation: 4, observer: MemberKey(alice)).write(to: &bytes)
+    ExitMark(incarnation: 4, observer: MemberKey(alice), isChecked: isChecked).write(to: &bytes)
     Section.end(head, in: &bytes)
     return bytes
   }
