@@ -18,6 +18,8 @@ package struct Hints: Sendable {
   private var keys: [MemberKey] = []
   /// Whether pushes have missed this node, and so may have missed many members.
   private var hasRepair: Bool = false
+  /// Whether a change has arrived outside a long ``CleanRun``.
+  private var hasLosses: Bool = false
   /// The number of hints in this interval that went to all observers.
   private var wideCount: Int = 0
   private(set) var dueAt: Instant = .never
@@ -52,6 +54,7 @@ package struct Hints: Sendable {
     let limit = (Collector.capacity(node) - Section.pointerSize) / Hint.sizeLimit
     if keys.count < limit, !keys.contains(key) { keys.append(key) }
     let time = arrival == .cleanPush ? Self.cleanDelay : Self.delay
+    hasLosses = hasLosses || arrival != .cleanPush
     let delay = link != .free ? node.interval : keys.count < limit ? time : .nanoseconds(1)
     hasRepair = hasRepair || arrival == .repair
     dueAt = min(dueAt, node.clock.advanced(by: delay))
@@ -68,6 +71,7 @@ package struct Hints: Sendable {
     guard !section.isEmpty else { return }
     var waiting = askers.map(\.key)
     if !askers.isEmpty { askers = askers.compactMap { $1 > 1 ? ($0, $1 - 1) : nil } }
+    defer { hasLosses = false }
     func send(to slot: Int) {
       let key = node.members.key(inSlot: slot)
       waiting.removeAll { $0 == key }
@@ -96,6 +100,8 @@ package struct Hints: Sendable {
   /// Returns up to `count` members of this node's zone: the next one, and random ones.
   ///
   /// A whole zone can miss a change, so the first member of each zone also tells the next zone.
+  /// That link may be broken, so outside a clean run it tells the previous zone too. Otherwise
+  /// half as many clusters again are late in `eval survey --bad-days`.
   private func zonedReceivers(count: Int, _ trees: Trees, _ node: inout LocalNode) -> [Int] {
     func first(in zone: Circle) -> Int? {
       LiveSlots(on: Arc(excluding: node.key), of: zone, in: node.members)
@@ -107,9 +113,14 @@ package struct Hints: Sendable {
       if trees.canCarry(slot, in: node.members) { slots.append(slot) }
     }
     guard node.home.members?.first == node.key, case let zones = node.namedZones,
-      let own = zones.firstIndex(where: { $0.zone == node.configuration.zone }),
-      let far = first(in: zones[(own + 1) % zones.count]), !slots.contains(far)
+      let own = zones.firstIndex(where: { $0.zone == node.configuration.zone })
     else { return slots }
-    return slots + [far]
+    for step in hasLosses ? [1, zones.count - 1] : [1] {
+      guard let far = first(in: zones[(own + step) % zones.count]), !slots.contains(far) else {
+        continue
+      }
+      slots.append(far)
+    }
+    return slots
   }
 }
