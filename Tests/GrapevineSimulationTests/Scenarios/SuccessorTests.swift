@@ -33,6 +33,22 @@ import Testing
     #expect(simulation.read(0) { engine, _ in engine.liveMemberCount } == 3)
   }
 
+  @Test func `its call waits beyond the timeout, although it has heard of other members`() throws {
+    try start(generation: 9, through: 0)
+    var results: [JoinResult] = []
+    simulation.eventHandler = {
+      if case .joining(.finish(let result, _)) = $0.event { results.append(result) }
+    }
+    let seeds: [String] = ["\(simulation.endpoint(of: 0))"]
+    let mode: JoinMode = .retrying(heedsRefusals: true, endsAtFirstAnswer: false)
+    _ = simulation.mutate(3) { $0.beginJoinCall(seeds, mode, timeout: .seconds(4), now: $1) }
+    try simulation.run(for: .seconds(10))
+    #expect(simulation.engine(at: 3).liveMemberCount > 1 && results.isEmpty)
+    simulation.leave(1)
+    try simulation.run(for: .seconds(5))
+    #expect(results == [.connected(["web-0"], [])])
+  }
+
   @Test func `a leaving newcomer yields to a member that stays`() throws {
     for name in ["seed", "web"] { simulation.add(name: name) }
     simulation.join(1, to: 0)

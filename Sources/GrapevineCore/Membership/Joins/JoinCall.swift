@@ -174,9 +174,8 @@ extension JoinCall {
     _ steps: inout JoinSteps,
     _ node: inout LocalNode
   ) {
-    let hasPeer = node.livePeerCount > 0
     // The timeout starts again with each answer of a leaving process that has this node's name.
-    if mode != .once, !hasPeer, let timeout, let waitedAt = situation.waitedForNameAt {
+    if mode != .once, let timeout, let waitedAt = situation.waitedForNameAt {
       target.deadline = max(target.deadline, waitedAt + timeout)
       guard node.clock >= target.nextDue else {
         if !exchange(&target.hasWaitedForName, with: true) { report(.waitingForName, &node) }
@@ -192,8 +191,8 @@ extension JoinCall {
     if let previous = target.previous, node.clock >= target.deadline { target.attempt = previous }
     // A name that leads to this node itself can also resolve to nodes that haven't started yet.
     // One peer is enough, because gossip introduces all other members.
-    guard !attempt.failures.isEmpty, !hasPeer || isRefused(situation), retryAt < target.deadline
-    else { return }
+    let needsSeed: Bool = node.livePeerCount == 0 || isRefused(situation)
+    guard !attempt.failures.isEmpty, needsSeed, retryAt < target.deadline else { return }
     if target.previous == nil {
       report(.waiting(attempt.failures), &node)
     } else {
