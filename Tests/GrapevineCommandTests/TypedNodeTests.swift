@@ -31,7 +31,7 @@ import Testing
     node.type(Array("set town ".utf8) + city + [10])
     try await node.line(#"set web-1 town = "M\xfc""#)
     node.type(Array("set h".utf8) + [0xFC] + Array("te 1\n".utf8))
-    try await node.line(#"error “"h\xfcte"” is not UTF-8: commands, names and keys must be"#)
+    try await node.line(#"error "h\xfcte" is not UTF-8: write commands, names and keys in UTF-8"#)
   }
 
   @Test func `whitespace around names, labels and addresses is trimmed`() async throws {

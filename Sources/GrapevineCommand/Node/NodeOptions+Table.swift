@@ -39,7 +39,8 @@ extension NodeOptions {
     Row(
       "--join-timeout TIME",
       "How long to retry these addresses. If no other node answers in that time, the node "
-        + "continues alone if one of them is its own; otherwise it exits with status 1."
+        + "continues alone if one of them is its own and none refuses it; otherwise it exits with "
+        + "status 1."
     )
     .duration(\.joinTimeout, "100ms..24h", "10s"),
     Row(

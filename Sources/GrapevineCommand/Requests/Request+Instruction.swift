@@ -97,9 +97,8 @@ extension LineWords {
   fileprivate mutating func optionalText() throws -> String? {
     guard let word = try next() else { return nil }
     guard let text = String(validating: word, as: UTF8.self) else {
-      throw UsageError(
-        "“\(ByteText.formatted(word, limit: 60))” is not UTF-8: commands, names and keys must be"
-      )
+      let shown: String = ByteText.formatted(word, limit: 60)
+      throw UsageError("\(shown) is not UTF-8: write commands, names and keys in UTF-8")
     }
     return text
   }
