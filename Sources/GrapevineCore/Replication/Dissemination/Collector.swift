@@ -34,6 +34,10 @@ struct Collector: Sendable {
   /// The number of full packets after which a collector passes the turn on.
   private static var packetsPerTurn: Int { 4 }
   private static var recentLimit: Int { 32 }
+  /// The number of members above which a small and a full packet are submitted twice.
+  ///
+  /// Without the second copies, writes take a tenth longer in the lossy clusters of `eval survey`.
+  private static var doublingSizes: (small: Int, full: Int) { (64, 16) }
 
   var dueAt: Instant { min(batches.all.dueAt, batches.local.dueAt) }
 
@@ -76,6 +80,10 @@ struct Collector: Sendable {
     let rank = isFull ? Self.randomRank(&node) : rank(in: home, node)
     // Each zone collects for itself, unless the copies would load this node's link.
     let isLocal = node.usesZones && !isFull && trees.link == .free
+    // A lost submission costs every member a copy, and a second one adds little to their packets.
+    let size = isFull ? Self.doublingSizes.full : Self.doublingSizes.small
+    let count = (isLocal ? home : .all).count(in: node.members)
+    let copyCount = laneCount > 1 && count > size ? 2 : 1
     var sentCount: Int = 0
     for index in (0..<laneCount).reversed() {
       let lane = Lane(ofRank: rank + index, count: laneCount)
@@ -88,7 +96,7 @@ struct Collector: Sendable {
         slot = trees.carrier(from: rank, in: lane, of: .all, isSelfEligible: !isFull, node)
       }
       if let slot, slot != node.slot {
-        send(sections, to: slot, isLocal: isLocal, &node)
+        send(sections, count: copyCount, to: slot, isLocal: isLocal, &node)
         sentCount += 1
       } else if slot == nil, isFull, node.usesZones {
         // A member of another zone would forward in a lane of its own zone.
@@ -179,16 +187,23 @@ struct Collector: Sendable {
       let slot =
         trees.carrier(from: rank, in: lane, of: zone, node)
         ?? trees.carrier(from: rank, in: Lane(ofRank: 0, count: 1), of: zone, node)
-      if let slot { send(sections, to: slot, isLocal: true, &node) }
+      if let slot { send(sections, count: 1, to: slot, isLocal: true, &node) }
     }
   }
 
-  private func send(_ sections: [UInt8], to slot: Int, isLocal: Bool, _ node: inout LocalNode) {
+  private func send(
+    _ sections: [UInt8],
+    count: Int,
+    to slot: Int,
+    isLocal: Bool,
+    _ node: inout LocalNode
+  ) {
     let arc = Arc(submittingTo: node.members.key(inSlot: slot))
     let branch = Trees.Branch(slot: slot, arc: arc, isLocal: isLocal)
     node.metrics.pushesOut += 1
     // On the wire, a submission has the number of the next turn.
-    Trees.send(Self.marked(sections, turn &+ 1, by: node.key), to: branch, hops: 1, &node)
+    let bytes = Self.marked(sections, turn &+ 1, by: node.key)
+    for _ in 0..<count { Trees.send(bytes, to: branch, hops: 1, &node) }
   }
 
   /// Returns the place on a circle from which the collectors of this turn follow.
