@@ -92,6 +92,10 @@ struct Arena: Sendable {
       guard try await counter("heartbeats") < 8 else { break }
       try await Task.sleep(for: .milliseconds(100))
     }
+    // Connections that open during an attack would look like leaked descriptors.
+    try await eventually("the others have their liveness connections") {
+      !fastDetection || honest.allSatisfy { $0.metrics.livenessConnectionCount == 2 }
+    }
   }
 
   /// Replicates one update to the victim and one from it, and returns the longer time.
