@@ -149,7 +149,7 @@ import Testing
 
   @Test(.slow) func `64 nodes on one event loop form a cluster`() async throws {
     let loop = try Node.Loop()
-    let network = MemorySwitch()
+    let network = MemoryNetwork()
     let nodes = try (0..<64).map { index in
       try makeNode("node-\(index)", on: network) {
         $0.loop = loop
@@ -161,10 +161,23 @@ import Testing
     try await eventually("all know all") { nodes.allSatisfy { $0.liveMemberCount == 64 } }
   }
 
+  @Test func `a cut takes whole hosts or single ports, and refuses a name`() throws {
+    let network = MemoryNetwork()
+    let other: Endpoint = try #require(Endpoint("10.0.0.9:1"))
+    let addresses: [Endpoint] = ["10.0.0.1:1", "10.0.0.2:1", "10.0.0.2:2"].compactMap {
+      Endpoint($0)
+    }
+    try network.cut(["10.0.0.1", "10.0.0.2:1"])
+    #expect(addresses.map { network.connects($0, other) } == [false, false, true])
+    network.healAll()
+    #expect(throws: TestClusterError.self) { try network.cut(["10.0.0.1", "web-1"]) }
+    #expect(addresses.allSatisfy { network.connects($0, other) })
+  }
+
   @Test func `an in-memory node opens no real sockets`() async throws {
     // Other tests open sockets too, but real ones for these nodes would add 16 in each attempt.
     try await eventually("eight nodes add no socket") {
-      let (network, before) = (MemorySwitch(), socketCount())
+      let (network, before) = (MemoryNetwork(), socketCount())
       let nodes = (0..<8).compactMap { try? makeNode("node-\($0)", on: network) }
       defer { for node in nodes { node.close() } }
       return nodes.count == 8 && socketCount() == before
@@ -175,7 +188,7 @@ import Testing
   func `the network assigns unique addresses, and rejects conflicts with a descriptive error`()
     throws
   {
-    let network = MemorySwitch()
+    let network = MemoryNetwork()
     func start(_ bind: String) throws -> Node {
       try makeNode("node", on: network) { $0.bind = bind }
     }

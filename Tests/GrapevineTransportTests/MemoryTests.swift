@@ -6,7 +6,7 @@ import Testing
 
 /// Sockets on an in-memory network, as an event loop uses them.
 @Suite struct MemoryTests {
-  private let network = MemorySwitch()
+  private let network = MemoryNetwork()
 
   /// Sends one datagram from a socket.
   private func send(_ bytes: [UInt8], from socket: DatagramSocket, to target: Endpoint) {
@@ -105,7 +105,7 @@ import Testing
     #expect(throws: SystemError.self) {
       _ = try DatagramSocket(bind: near.boundEndpoint, on: network)
     }
-    _ = try DatagramSocket(bind: near.boundEndpoint, on: MemorySwitch())
+    _ = try DatagramSocket(bind: near.boundEndpoint, on: MemoryNetwork())
   }
 
   /// The sockets of a loop client, and the number of callbacks for each.
@@ -119,7 +119,7 @@ import Testing
     var received = 0
     var pokeCount = 0
 
-    init(on network: MemorySwitch) throws {
+    init(on network: MemoryNetwork) throws {
       datagrams = try DatagramSocket(bind: loopback4, on: network)
       listener = try StreamListener(bind: datagrams.boundEndpoint, on: network)
     }
@@ -281,7 +281,7 @@ import Testing
   @Test func `In-memory connections leak nothing, however they end`() async {
     await #expect(processExitsWith: .success) {
       let before = ProcessResources()
-      let network = MemorySwitch()
+      let network = MemoryNetwork()
       do {
         let pair = try network.bind(loopback4)
         for index in 0..<50 {
@@ -302,7 +302,7 @@ import Testing
 
   @Test func `Accept throws when descriptors run out, and works again later`() async {
     await #expect(processExitsWith: .success) {
-      let pair = try MemorySwitch().bind(loopback4)
+      let pair = try MemoryNetwork().bind(loopback4)
       let near = try pair.connect(to: pair.endpoint)
       var limits = rlimit()
       getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limits)

@@ -15,11 +15,11 @@ let loopbacks = testsIPv6 ? [loopback4, loopback6] : [loopback4]
 /// The network that a stream test runs on: real loopback or in-memory, which must behave alike.
 struct Backend: Sendable, CustomTestStringConvertible {
   let address: Endpoint
-  let network: MemorySwitch?
+  let network: MemoryNetwork?
 
   static let all =
     loopbacks.map { Backend(address: $0, network: nil) }
-    + [Backend(address: loopback4, network: MemorySwitch())]
+    + [Backend(address: loopback4, network: MemoryNetwork())]
 
   var testDescription: String { network == nil ? "\(address)" : "memory" }
 

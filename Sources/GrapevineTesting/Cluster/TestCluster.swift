@@ -49,7 +49,7 @@ public final class TestCluster: Sendable {
     var failure: TestClusterError?
   }
 
-  package let network: MemorySwitch = MemorySwitch()
+  package let network: MemoryNetwork = MemoryNetwork()
 
   private let configure: @Sendable (inout Node.Configuration) -> Void
   private let state = Locked(State())

@@ -1,4 +1,4 @@
-/// Why a test with a ``TestCluster`` failed.
+/// Why a test with a ``TestCluster`` or a ``MemoryNetwork`` failed.
 public struct TestClusterError: Error, CustomStringConvertible {
   /// A description of the failure; after a timeout, it includes each node's view of the cluster.
   public let description: String

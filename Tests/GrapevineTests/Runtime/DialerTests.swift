@@ -149,7 +149,7 @@ import Testing
     let page = #expect(throws: NodeError.self) { try transport.start(1) { $0.statusPage = .local } }
     #expect(page?.description.contains(".embedded") == true)
 
-    let plain = try makeNode("plain", on: MemorySwitch())
+    let plain = try makeNode("plain", on: MemoryNetwork())
     defer { plain.close() }
     let stream = ByteStream(reading: AsyncThrowingStream { nil }) { _ in }
     let error = await #expect(throws: NodeError.self) { try await plain.accept(stream) }

@@ -14,7 +14,7 @@ package let testTimeout: Duration = .seconds(120)
 /// Starts a node with a short gossip interval.
 package func makeNode(
   _ name: String,
-  on network: MemorySwitch,
+  on network: MemoryNetwork,
   _ adjust: (inout Node.Configuration) -> Void = { _ in }
 ) throws -> Node {
   var configuration = Node.Configuration()

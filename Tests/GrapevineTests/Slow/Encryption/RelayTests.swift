@@ -12,7 +12,7 @@ extension EncryptionTests {
     func `Replication waits and locks route around a broken link when encrypted`(isOneWay: Bool)
       async throws
     {
-      let network = MemorySwitch()
+      let network = MemoryNetwork()
       let ring = try TestKeyring(.random())
       let nodes = try await makeCluster("a", "b", "c") { configuration in
         configuration.bind = ":7000"

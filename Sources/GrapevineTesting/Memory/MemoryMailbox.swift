@@ -55,10 +55,10 @@ final class MemoryMailbox: Sendable {
 
 /// An in-memory datagram socket, which keeps its address bound until it is released.
 final class MemoryDatagramSocket: Sendable {
-  let network: MemorySwitch
+  let network: MemoryNetwork
   let mailbox: MemoryMailbox
 
-  init(bind endpoint: Endpoint, on network: MemorySwitch) throws(SystemError) {
+  init(bind endpoint: Endpoint, on network: MemoryNetwork) throws(SystemError) {
     self.network = network
     mailbox = try network.bindMailbox(to: endpoint)
   }

@@ -1,9 +1,9 @@
-package import Grapevine
+public import Grapevine
 package import GrapevineCore
 package import GrapevineTransport
 
 // Creates a node's sockets on a memory network.
-extension MemorySwitch: SubstituteNetwork {
+extension MemoryNetwork: SubstituteNetwork {
   package func bind(_ endpoint: Endpoint) throws(SystemError) -> PortPair {
     let datagrams = try DatagramSocket(bind: endpoint, on: self)
     let listener = try StreamListener(bind: datagrams.boundEndpoint, on: self)
@@ -15,11 +15,11 @@ extension Node.Configuration {
   /// Makes the node use `network` instead of the machine's network; `sockets` must be nil.
   ///
   /// If `bind` has only a port, each node gets its own IP address, starting at 10.0.0.1.
-  package mutating func use(_ network: MemorySwitch) { memoryNetwork = network }
+  public mutating func use(_ network: MemoryNetwork) { memoryNetwork = network }
 }
 
 extension DatagramSocket {
-  package convenience init(bind endpoint: Endpoint, on network: MemorySwitch) throws(SystemError) {
+  package convenience init(bind endpoint: Endpoint, on network: MemoryNetwork) throws(SystemError) {
     let memory = try MemoryDatagramSocket(bind: endpoint, on: network)
     self.init(memory, try memory.mailbox.signal.makeDescriptor(), boundTo: memory.mailbox.endpoint)
   }
@@ -29,7 +29,7 @@ extension StreamListener {
   /// The buffer size, in each direction, of the connections that a node accepts.
   private static let memoryCapacity = 65_536
 
-  package convenience init(bind endpoint: Endpoint, on network: MemorySwitch) throws(SystemError) {
+  package convenience init(bind endpoint: Endpoint, on network: MemoryNetwork) throws(SystemError) {
     let signal = try MemorySignal()
     let memory = try MemoryListenerSocket(
       bind: endpoint,
@@ -45,7 +45,7 @@ extension StreamConnection {
   package convenience init(
     connectingTo endpoint: Endpoint,
     from source: Endpoint,
-    on network: MemorySwitch
+    on network: MemoryNetwork
   ) throws(SystemError) {
     let signal = try MemorySignal()
     let descriptor = try signal.makeDescriptor()

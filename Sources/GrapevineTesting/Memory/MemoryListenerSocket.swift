@@ -3,13 +3,13 @@ package import GrapevineTransport
 
 /// An in-memory listening socket, which keeps its address bound until it is closed or released.
 package final class MemoryListenerSocket: Sendable {
-  package let network: MemorySwitch
+  package let network: MemoryNetwork
   package let backlog: MemoryBacklog
 
   /// Binds the address; `signal` tells an event loop that connections are pending.
   package init(
     bind endpoint: Endpoint,
-    on network: MemorySwitch,
+    on network: MemoryNetwork,
     capacity: Int,
     signal: MemorySignal
   ) throws(SystemError) {

@@ -2,15 +2,24 @@ internal import Glibc
 package import GrapevineCore
 package import GrapevineTransport
 
-/// Routes datagrams and connections between the bound addresses of a memory network, and applies
-/// cuts.
+/// An in-process network, for tests that configure each `Node` themselves.
 ///
-/// Lock order: acquire the switch's lock before the lock of a mailbox, backlog or pipe, never
-/// after.
-package final class MemorySwitch: Sendable {
+/// ```swift
+/// let network = MemoryNetwork()
+/// var configuration = Node.Configuration(bind: "10.0.0.1:7000")
+/// configuration.use(network)
+/// let node = try Node(configuration)
+/// try network.cut(["10.0.0.1"])
+/// network.healAll()
+/// ```
+///
+/// The nodes run in real time, but without sockets. Traffic arrives at once and in order.
+public final class MemoryNetwork: Sendable {
+  /// Lock this before a mailbox, backlog or pipe, never after.
   private let state = Locked(State())
 
-  package init() {}
+  /// Creates an empty network.
+  public init() {}
 
   fileprivate struct State {
     var mailboxes: [Endpoint: MemoryMailbox] = [:]
@@ -72,7 +81,7 @@ package struct MemoryCut: Sendable {
 }
 
 // MARK: Binding
-extension MemorySwitch {
+extension MemoryNetwork {
   func bindMailbox(to endpoint: Endpoint) throws(SystemError) -> MemoryMailbox {
     try state.withLock { (state) throws(SystemError) -> MemoryMailbox in
       let free = try state.freeEndpoint(for: endpoint) { $0.mailboxes[$1] != nil }
@@ -112,7 +121,7 @@ extension MemorySwitch {
   }
 }
 
-extension MemorySwitch.State {
+extension MemoryNetwork.State {
   /// Returns the endpoint to bind.
   ///
   /// A wildcard address becomes a new host address, and port 0 becomes a free port.
@@ -155,7 +164,7 @@ extension MemorySwitch.State {
 }
 
 // MARK: Traffic
-extension MemorySwitch {
+extension MemoryNetwork {
   /// Delivers a datagram, and counts the outcome.
   ///
   /// The datagram is dropped if a cut blocks it, if nothing is bound to `target`, or if the
@@ -212,11 +221,11 @@ extension MemorySwitch {
   }
 }
 
-extension MemorySwitch.State {
+extension MemoryNetwork.State {
   /// Passes a connection attempt to the listener, or refuses the attempt if no listener has room.
   ///
   /// An attempt across a cut link stays pending.
-  fileprivate mutating func route(_ connection: MemorySwitch.Connection) {
+  fileprivate mutating func route(_ connection: MemoryNetwork.Connection) {
     let pipe = connection.pipe
     let (source, target) = (connection.source, connection.target)
     let cut = (out: isCut(source, target), back: isCut(target, source))
@@ -230,7 +239,7 @@ extension MemorySwitch.State {
 
   /// Applies the current cuts to all connections.
   ///
-  /// This runs under the switch's lock, so that two changes to the cuts never interleave.
+  /// This runs under the network's lock, so that two changes to the cuts never interleave.
   fileprivate mutating func applyCuts() {
     for connection in Array(connections.values) {
       if connection.isBlocked {
@@ -246,7 +255,21 @@ extension MemorySwitch.State {
 }
 
 // MARK: Cuts
-extension MemorySwitch {
+extension MemoryNetwork {
+  /// Cuts `addresses` off from all others; an address without a port stands for its whole host.
+  ///
+  /// - Throws: ``TestClusterError`` if one of them isn't an IP address.
+  public func cut(_ addresses: [String]) throws(TestClusterError) {
+    var near: Set<Endpoint> = []
+    for address in addresses {
+      guard let endpoint = Endpoint(address) ?? Endpoint(address: address, port: 0) else {
+        throw TestClusterError("“\(address)” is not an address such as 10.0.0.1 or 10.0.0.1:7000")
+      }
+      near.insert(endpoint)
+    }
+    _ = cut(MemoryCut(near: near, far: nil, isOneWay: false))
+  }
+
   /// Adds a cut and returns its ID for ``heal(_:)``.
   package func cut(_ cut: MemoryCut) -> UInt64 {
     state.withLock { state in
@@ -258,7 +281,7 @@ extension MemorySwitch {
   }
 
   /// Returns whether no cut blocks either direction between two addresses.
-  func connects(_ first: Endpoint, _ second: Endpoint) -> Bool {
+  package func connects(_ first: Endpoint, _ second: Endpoint) -> Bool {
     state.withLock { !$0.isCut(first, second) && !$0.isCut(second, first) }
   }
 
@@ -271,7 +294,7 @@ extension MemorySwitch {
   }
 
   /// Heals all cuts.
-  package func healAll() {
+  public func healAll() {
     state.withLock { state in
       state.cuts = [:]
       state.applyCuts()
