@@ -138,7 +138,7 @@
       defer { program.cancel() }
       do {
         try await runUntilShutdown(node, program)
-        try await node.leave(drain: drain ?? Self.defaultDrain(of: node), afterDrain: program.stop)
+        try await node.leave(drain: drainPeriod(of: node), afterDrain: program.stop)
         if let error = program.error { throw error }
       } catch {
         guard Task.isShuttingDownGracefully || Task.isCancelled else {
@@ -153,8 +153,8 @@
       }
     }
 
-    private static func defaultDrain(of node: Node) -> Duration {
-      .seconds(node.shardState == .participant ? 5 : 1)
+    func drainPeriod(of node: Node) -> Duration {
+      drain ?? .seconds(node.shardState == .participant ? 5 : 1)
     }
 
     /// Joins and waits for the shutdown; throws if another process takes the node's name.

@@ -103,10 +103,10 @@ import Testing
 
   @Test func `a participant drains for five seconds by default`() async throws {
     let node = try Node(quickConfiguration("node"))
-    #expect(NodeService(node).drain(node) == .seconds(1))
+    #expect(NodeService(node).drainPeriod(of: node) == .seconds(1))
     try await node.changeShardState(to: .participant)
-    #expect(NodeService(node).drain(node) == .seconds(5))
-    #expect(NodeService(node, drain: .zero).drain(node) == .zero)
+    #expect(NodeService(node).drainPeriod(of: node) == .seconds(5))
+    #expect(NodeService(node, drain: .zero).drainPeriod(of: node) == .zero)
   }
 
   @Test func `canceling the group ends the drain period`() async throws {
