@@ -166,7 +166,9 @@ extension Engine {
     // A damped node doesn't refute, so only its heartbeats show other members that it is alive.
     let widensFanout = statuses.isFlooded(network, node) || detector.damping.isActive
     heartbeats.sendScheduled(to: observers, network, widensFanout: widensFanout, &node)
-    detector.measureRandomRoundTrip(inRound: heartbeats.roundCount, &node)
+    if let silent = detector.runSample(inRound: heartbeats.roundCount, &node) {
+      replication.syncWithoutPackets(with: silent, &node)
+    }
     liveness.runRound(observing: detector.observations, &node)
     heartbeats.attemptReconnect(&node)
     if messaging.hasChannels { messaging.runRound(isLossy: network.isLossy, &node) }

@@ -248,6 +248,25 @@ import Testing
     #expect(!details(at: 2, simulation).contains { if case .behind = $0 { true } else { false } })
   }
 
+  /// Some of these readers are not among the writer's three observers.
+  @Test(arguments: 1...5)
+  func `a reader gets a state that all others refuse from a member without UDP`(reader: Int) throws
+  {
+    let simulation = Simulation(seed: 1, checking: .limits)
+    for node in 0..<7 {
+      var configuration = GossipConfiguration()
+      if node != reader { configuration.remoteStateLimit = 500 }
+      simulation.add(name: "n\(node)", configuration: configuration)
+      if node > 0 { simulation.join(node, to: 0) }
+    }
+    try simulation.run(for: .seconds(10))
+    BlockedPath.outboundUDP.apply(to: 0, in: simulation)
+    try simulation.run(for: .seconds(10))
+    try simulation.update(0, large(600))
+    try simulation.run(for: .seconds(300))
+    #expect(simulation.engine(at: reader).entry("large", of: "n0")?.value.count == 600)
+  }
+
   @Test func `parcels don't repeat what a limit refuses`() throws {
     let simulation = try formed { $0.remoteStateLimit = 50_000 }
     BlockedPath.allTCP.apply(to: 0, in: simulation)

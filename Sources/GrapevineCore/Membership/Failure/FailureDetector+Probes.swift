@@ -243,17 +243,6 @@ extension FailureDetector {
     timedPing.send(to: slot, &node)
   }
 
-  /// Times a ping to a random unobserved member every 16 rounds.
-  ///
-  /// Timeouts and grace periods then fit a long path before the first heartbeat is missed.
-  mutating func measureRandomRoundTrip(inRound round: UInt64, _ node: inout LocalNode) {
-    guard round % 16 == 8, node.phase == .active, !node.prefersContacts,
-      let slot = node.randomLiveMember(),
-      observations.index(of: node.members.key(inSlot: slot)) == nil
-    else { return }
-    timedPing.send(to: slot, &node)
-  }
-
   /// Gives probes and reachability checks more time if a stream connects too slowly for an answer.
   ///
   /// It counts only while the probe has no ack, or after a check has failed. Otherwise a slow

@@ -19,6 +19,7 @@ struct FailureDetector: Sendable {
   var exits = ExitChecks()
   var comebacks: Comebacks = Comebacks()
   var timedPing = TimedPing()
+  var sample: Sample?
 
   var health: LocalHealth
   var damping: FlapDamping
