@@ -5,6 +5,8 @@ package import GrapevineTransport
 /// An in-process network, for tests that configure each `Node` themselves.
 ///
 /// ```swift
+/// import Grapevine
+///
 /// let network = MemoryNetwork()
 /// var configuration = Node.Configuration(bind: "10.0.0.1:7000")
 /// configuration.use(network)
