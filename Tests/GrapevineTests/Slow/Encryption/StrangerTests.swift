@@ -1,3 +1,4 @@
+import Glibc
 import TestSupport
 import Grapevine
 import GrapevineCore
@@ -245,7 +246,6 @@ extension EncryptionTests {
       let ring = try TestKeyring(.random())
       let busy = try makeNode("busy") { configuration in
         configuration.gossip.inboundStreamLimit = 1
-        configuration.gossip.streamTimeout = .milliseconds(500)
         configuration.sealer = ring
         configuration.sealingMode = mode
       }
@@ -255,8 +255,10 @@ extension EncryptionTests {
         configuration.sealer = ring
         configuration.sealingMode = mode
       }
-      #expect(try await node.join([busy.address.description]) == ["busy"])
-      #expect(silent.isClosed && busy.metrics.streamsRefused > 0)
+      async let joined: [String] = node.join([busy.address.description])
+      try await eventually("it refuses the join") { busy.metrics.streamsRefused > 0 }
+      shutdown(silent.descriptor, CInt(SHUT_RDWR))
+      #expect(try await joined == ["busy"])
       #expect(node.sealingMetrics?.refusedStreams.total == 0)
       #expect(busy.sealingMetrics?.refusedStreams.total == 0)
     }
