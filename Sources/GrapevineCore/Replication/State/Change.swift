@@ -77,6 +77,8 @@ extension StateError: CustomStringConvertible {
 public enum ReservedKeys {
   /// The prefix of all reserved keys.
   public static let prefix = "grapevine:"
+  /// The first byte of ``prefix``.
+  static var firstByte: UInt8 { UInt8(ascii: "g") }
   /// The key that a member sets when it is about to leave.
   package static let leaving = "grapevine:leaving"
   /// The key that a member sets to take part in sharding; the value is its weight in decimal.

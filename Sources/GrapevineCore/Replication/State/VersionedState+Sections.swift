@@ -109,7 +109,7 @@ extension VersionedState {
     // The first byte rules out nearly all keys that aren't reserved.
     let isLogged =
       log.isRecording
-      || !header.key.isEmpty && bytes[header.key.lowerBound] == ReservedKeys.prefix.utf8.first
+      || !header.key.isEmpty && bytes[header.key.lowerBound] == ReservedKeys.firstByte
     if header.isDeleted, isLogged {
       log.recordDeleted(find(bytes, header.key), at: header.version)
     }
