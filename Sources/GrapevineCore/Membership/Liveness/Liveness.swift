@@ -32,6 +32,8 @@ struct Liveness: Sendable {
   private var watches: [Watch] = []
   /// The connections accepted from this node's observers, oldest first.
   private var accepted: [(observer: MemberKey, stream: StreamID)] = []
+  /// The member table's count of changes when `accepted` was last checked.
+  private var membershipChanges: UInt64 = 0
 
   /// The maximum number of connections in each direction.
   static let limit = 32
@@ -53,9 +55,7 @@ struct Liveness: Sendable {
   /// longer needed.
   mutating func runRound(observing observations: [Observation], _ node: inout LocalNode) {
     guard node.configuration.fastDetection, node.phase == .active else { return }
-    for index in accepted.indices.reversed() where !node.members.isLive(accepted[index].observer) {
-      node.streams.abort(keptOpen: accepted.remove(at: index).stream)
-    }
+    if membershipChanges != node.members.membershipChanges { dropDepartedObservers(&node) }
     let watchesAll = node.configuration.stopsInMinority && node.members.liveCount <= Self.limit
     for index in watches.indices.reversed() {
       let key = watches[index].key
@@ -73,6 +73,13 @@ struct Liveness: Sendable {
     for observation in observations { watch(observation.key, now: node.clock) }
     guard watchesAll, watches.count < node.members.liveCount - 1 else { return }
     for key in node.livePeers { watch(key, now: node.clock) }
+  }
+
+  private mutating func dropDepartedObservers(_ node: inout LocalNode) {
+    membershipChanges = node.members.membershipChanges
+    for index in accepted.indices.reversed() where !node.members.isLive(accepted[index].observer) {
+      node.streams.abort(keptOpen: accepted.remove(at: index).stream)
+    }
   }
 
   private mutating func watch(_ key: MemberKey, now: Instant) {
