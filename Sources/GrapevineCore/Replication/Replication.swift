@@ -53,7 +53,7 @@ extension Replication {
     _ network: NetworkHealth,
     _ node: inout LocalNode
   ) {
-    hints.send(to: observers, trees(network, node), &node)
+    hints.send(to: observers, writes.collector, trees(network, node), &node)
   }
 
   /// Drops what has waited too long for the rest of a change, and reviews this node's link.

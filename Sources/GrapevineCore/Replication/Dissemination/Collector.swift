@@ -57,6 +57,11 @@ struct Collector: Sendable {
     2 * sections.count > capacity(node)
   }
 
+  /// Returns whether this node is the first collector of its zone in this turn.
+  func isFirst(_ node: borrowing LocalNode) -> Bool {
+    node.home.rank(atOrAbove: node.key, in: node.members) == rank(in: node.home, node)
+  }
+
   /// Adopts a turn if it is later than the current one; the numbers wrap around.
   mutating func adopt(_ other: UInt32, now: Instant) {
     if Int32(bitPattern: other &- turn) > 0 { (turn, turnSize, turnStart) = (other, 0, now) }

@@ -60,7 +60,12 @@ package struct Hints: Sendable {
     dueAt = min(dueAt, node.clock.advanced(by: delay))
   }
 
-  mutating func send(to observers: [MemberKey], _ trees: Trees, _ node: inout LocalNode) {
+  mutating func send(
+    to observers: [MemberKey],
+    _ collector: Collector,
+    _ trees: Trees,
+    _ node: inout LocalNode
+  ) {
     let hints = keys.compactMap { key in
       node.members.slot(of: key).map { Hint(key: key, version: node.members.state($0).version) }
     }
@@ -88,7 +93,8 @@ package struct Hints: Sendable {
       guard isWide else { break }
     }
     if node.usesZones {
-      for slot in zonedReceivers(count: isWide ? observers.count : 1, trees, &node) {
+      let near = receiversInZone(count: isWide ? observers.count : 1, trees, &node)
+      for slot in near + receiversAfar(isCollector: collector.isFirst(node), trees, &node) {
         send(to: slot)
       }
     }
@@ -98,29 +104,38 @@ package struct Hints: Sendable {
   }
 
   /// Returns up to `count` members of this node's zone: the next one, and random ones.
-  ///
-  /// A whole zone can miss a change, so the first member of each zone also tells the next zone.
-  /// That link may be broken, so outside a clean run it tells the previous zone too. Otherwise
-  /// half as many clusters again are late in `eval survey --bad-days`.
-  private func zonedReceivers(count: Int, _ trees: Trees, _ node: inout LocalNode) -> [Int] {
-    func first(in zone: Circle) -> Int? {
-      LiveSlots(on: Arc(excluding: node.key), of: zone, in: node.members)
-        .first { trees.canCarry($0, in: node.members) }
-    }
-    var slots = [first(in: node.home)].compactMap(\.self)
+  private func receiversInZone(count: Int, _ trees: Trees, _ node: inout LocalNode) -> [Int] {
+    var slots = [trees.next(in: node.home, node)].compactMap(\.self)
     for _ in (0..<count).dropFirst() {
       guard let slot = node.randomNearMember(), !slots.contains(slot) else { continue }
       if trees.canCarry(slot, in: node.members) { slots.append(slot) }
     }
-    guard node.home.members?.first == node.key, case let zones = node.namedZones,
-      let own = zones.firstIndex(where: { $0.zone == node.configuration.zone })
-    else { return slots }
-    for step in hasLosses ? [1, zones.count - 1] : [1] {
-      guard let far = first(in: zones[(own + step) % zones.count]), !slots.contains(far) else {
-        continue
-      }
-      slots.append(far)
-    }
     return slots
+  }
+
+  /// Returns the members of other zones to tell, because a whole zone can miss a change.
+  ///
+  /// The first member of each zone tells the next zone. That member may be weak, or that link
+  /// broken. So outside a clean run, a collector also tells a random member of the previous zone.
+  private func receiversAfar(isCollector: Bool, _ trees: Trees, _ node: inout LocalNode) -> [Int] {
+    let isFirst = node.home.members?.first == node.key
+    guard isFirst || isCollector && hasLosses, case let zones = node.namedZones, zones.count > 1,
+      let own = zones.firstIndex(where: { $0.zone == node.configuration.zone })
+    else { return [] }
+    var slots: [Int?] = isFirst ? [trees.next(in: zones[(own + 1) % zones.count], node)] : []
+    if isCollector, hasLosses, !isFirst || zones.count > 2 {
+      let zone = zones[(own + zones.count - 1) % zones.count]
+      let rank = node.random.index(max(1, zone.count(in: node.members)))
+      slots.append(trees.carrier(from: rank, in: Lane(ofRank: 0, count: 1), of: zone, node))
+    }
+    return slots.compactMap(\.self)
+  }
+}
+
+extension Trees {
+  /// Returns the first member of a zone after this node that can carry shared pushes.
+  fileprivate func next(in zone: Circle, _ node: borrowing LocalNode) -> Int? {
+    LiveSlots(on: Arc(excluding: node.key), of: zone, in: node.members)
+      .first { canCarry($0, in: node.members) }
   }
 }
