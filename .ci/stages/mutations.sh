@@ -47,12 +47,14 @@ done
 mapfile -t mutations < <("$program" simulate --list-faults | awk 'NR > 1 { print $1 }')
 ((${#mutations[@]} >= 10)) || fail "too few mutations are listed"
 declare -A promises=(
-  [lock-outlasts-pause]=exclusion [lock-drops-on-report]=stability
+  [lock-drops-on-report]=stability
   [lock-ignores-grace]=stability [lock-waits-for-owner]=progress [lock-stands-in-at-once]=economy
-  [lock-ignores-minority]=stability [lock-skips-drain]=exclusion [lock-keeps-stale-list]=progress
+  [lock-skips-drain]=exclusion [lock-keeps-stale-list]=progress
   [majority-needs-half]=exclusion [majority-lists-nobody]=exclusion
   [majority-forgets-early]=exclusion [majority-trusts-down]=exclusion
   [majority-keeps-claim]=exclusion [majority-skips-stop]=exclusion [majority-never-probes]=progress
+  [roster-skips-old-set]=exclusion [roster-skips-new-set]=exclusion [roster-trusts-rest]=exclusion
+  [roster-drops-at-once]=exclusion
   [message-waits-for-slowest]=delay [message-ignores-congestion]=traffic
   [service-sheds-slow-calls]=harmlessness [service-never-sheds]=capacity [service-repeats-calls]=once
   [service-denies-timeouts]=honesty [service-outlasts-unload]=unload [service-skips-drain]=moves
@@ -63,6 +65,9 @@ declare -A promises=(
 declare -A directed=(
   [lock-forgets-grants]='has held the lock since' [load-never-shares]='share the pushes'
   [majority-votes-at-once]='a new member abstains' [majority-leaver-votes]='a leaving member abstains'
+  [lock-ignores-minority]='a minority founds no' [seeds-may-be-silent]='boots while it is cut off'
+  [roster-ignores-tie]='first voter of a pair' [roster-drops-epoch]='knew a fast clock'
+  [roster-counts-out-late]='count out voters that' [roster-skips-listed]='only a killed voter'
 )
 
 # Some check must notice the mutation $1.
@@ -71,8 +76,8 @@ notice() {
   mkdir -p "$results"
   if [[ -v directed[$mutation] ]]; then
     tests_notice "$mutation" "${directed[$mutation]}"
-  elif [[ $mutation == lock-* ]]; then
-    trials_notice "$mutation" 100 simulate-locks
+  elif [[ $mutation == lock-* || $mutation == roster-* ]]; then
+    trials_notice "$mutation" 300 simulate-locks
   elif [[ $mutation == majority-* && -v promises[$mutation] ]]; then
     trials_notice "$mutation" 200 simulate-locks --majority
   elif [[ $mutation == majority-* ]]; then
@@ -94,10 +99,6 @@ work() {
   done
 }
 
-(
-  promises[lock-ignores-minority]=stop
-  trials_notice lock-ignores-minority 100 simulate-locks --islands
-)
 workers=()
 for _ in $(seq "$(nproc)"); do
   work &

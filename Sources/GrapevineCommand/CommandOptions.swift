@@ -171,10 +171,14 @@ extension CommandOptions {
     .limited(to: [.lead]),
     Row(
       "--minority-wait TIME",
-      "How long a host waits before it takes the lead when most members have fallen silent; 0s "
-        + "turns the wait off. It has no effect with --majority-of or --stop-in-minority."
+      "Keeps the lead without a majority, and takes it after TIME without one. Each side of a "
+        + "network split then has a leader. It has no effect with --majority-of or "
+        + "--stop-in-minority."
     )
-    .duration(\.node.minorityWait, "0s..24h", "0s or 2min").limited(to: [.lead]),
+    .accepts("a duration from 0s to 24h, such as 0s or 2min", default: "unlimited") {
+      $0.node.minorityWait = try ValueText.duration($1.text()).validated { $0 <= .seconds(86_400) }
+    }
+    .limited(to: [.lead]),
     NodeOptions.minorityOption.applied(to: \Self.node).limited(to: [.lead]),
     NodeOptions.statusPageOption.describingDefault { _ in "local" }
       .applied(to: \Self.node).limited(to: [.lead]),

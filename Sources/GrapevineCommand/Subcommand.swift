@@ -3,7 +3,7 @@ internal import GrapevineCommandLine
 /// The commands of `grapevine` other than `node`, with their help texts.
 enum Subcommand: String, CaseIterable, Sendable {
   case doctor, members, watch, get, status, locks, topics
-  case lead, broadcast, ask, reach
+  case lead, broadcast, ask, reach, recover
   case set, delete, reload, leave
 
   /// The commands that read a status page.
@@ -24,7 +24,7 @@ enum Subcommand: String, CaseIterable, Sendable {
     case .reach: "reach MEMBER"
     case .set: "set KEY VALUE"
     case .delete: "delete KEY"
-    case .reload, .leave: rawValue
+    case .recover, .reload, .leave: rawValue
     }
   }
 
@@ -37,6 +37,7 @@ enum Subcommand: String, CaseIterable, Sendable {
     case .broadcast: "broadcast --join web-1:7000 deploy v42"
     case .ask: "ask --join web-1:7000 load"
     case .reach: "reach --join web-1:7000 db-1"
+    case .recover: "recover --join web-1:7000"
     case .set: "set --control /run/grapevine/control role db"
     case .delete: "delete --control /run/grapevine/control role"
     case .reload, .leave: "\(self) --control /run/grapevine/control"
@@ -56,6 +57,7 @@ enum Subcommand: String, CaseIterable, Sendable {
     case .broadcast: "Sends a message to all members."
     case .ask: "Asks members, and prints their answers."
     case .reach: "Says by which ways a member answers."
+    case .recover: "Goes on without voters that are gone."
     case .set: "Sets a key of the node."
     case .delete: "Deletes a key of the node."
     case .reload: "Makes the node read its key file again."
@@ -102,14 +104,19 @@ enum Subcommand: String, CaseIterable, Sendable {
       Joins the cluster, and runs COMMAND while it leads the election NAME. COMMAND gets the \
       fencing epoch in GRAPEVINE_EPOCH. When the lock is lost, COMMAND is stopped, and grapevine \
       stands for election again. When COMMAND ends by itself, grapevine exits, and another host \
-      runs it. In a network split, each side can have a leader, unless all pass --majority-of. \
-      With that option, COMMAND has only one gossip interval to stop when the lock is lost. \
-      grapevine prints to standard error.
+      runs it. A host leads only while it reaches most voters, and COMMAND has one gossip interval \
+      to stop when it no longer does. grapevine prints to standard error.
       """
     case .broadcast:
       "Waits until all members have the message. \(payloadHelp)"
     case .ask: "Asks all members by default. grapevine node --on answers. \(payloadHelp)"
     case .reach: "Tries MEMBER by packet, by stream and through relays."
+    case .recover:
+      """
+      Lets the cluster take locks and elect leaders again, after it has lost too many voters. Run \
+      it only if their hosts have stopped for good: if they still run, each side gets a leader. It \
+      changes nothing if enough voters answer.
+      """
     case .set: "With - as VALUE, it reads standard input. Put -- before a value such as -5."
     case .delete: "It fails if the node has no such key."
     case .reload:
@@ -143,6 +150,8 @@ enum Subcommand: String, CaseIterable, Sendable {
         )
       case .doctor: ("All members answered, and all is well.", "There is a problem.")
       case .reach: ("The member answers packets and streams.", "It doesn't.")
+      case .recover:
+        ("The cluster can take locks.", "The node could not join, or can't be reached.")
       case .watch: ("A signal or a closed output ended --key.", "The node can't be asked.")
       case .set, .delete, .reload, .leave:
         ("The node has done it.", "It refused, or can't be reached.")

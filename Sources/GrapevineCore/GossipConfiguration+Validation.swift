@@ -39,7 +39,7 @@ extension GossipConfiguration {
     try check("healthLimit", healthLimit, 1...64)
     try check("replicationWaitLimit", replicationWaitLimit, 1...(1 << 20))
     try check("lockGrace", lockGrace, .milliseconds(1), .seconds(600))
-    try check("minorityWait", minorityWait, .zero, .seconds(86_400))
+    try check("minorityWait", minorityWait ?? .zero, .zero, .seconds(86_400))
     try check("lockMemoryLimit", lockMemoryLimit, 1...(1 << 24))
     try check("compactThreshold", compactThreshold, 1...(1 << 30))
     try check("tombstoneAge", tombstoneAge, .zero, .seconds(86_400 * 365))

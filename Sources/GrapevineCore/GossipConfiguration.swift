@@ -204,26 +204,23 @@ public struct GossipConfiguration: Sendable, Hashable {
   /// paused. It gives the node and the other members time to discover each other.
   public var lockGrace: Duration = .seconds(2)
 
-  /// How long a node takes no locks after losing most members to silence, 0 to 1 day.
+  /// How long a node without a lease waits before it takes locks anyway, 0 to 1 day.
   ///
-  /// Such a node is probably cut off, and its locks would depose the holders on the other side. It
-  /// keeps the locks that it holds.
-  /// Zero turns the wait off. Rings with a majority or with their own store ignore it.
-  public var minorityWait: Duration = .seconds(30)
+  /// With nil, it never does, so a key has one holder. With any other value, the node also keeps
+  /// its locks without a lease, and a key can have a holder on each side of a partition. Rings with
+  /// `majorityOf` or with their own store ignore it, and so do nodes with ``stopsInMinority``.
+  public var minorityWait: Duration?
 
-  /// Whether a node holds no lock and isn't ready, unless it is with at least half of its cluster.
+  /// Whether a node isn't ready, unless it is with at least half of its cluster.
   ///
-  /// That stops a node in a minority, however long ``minorityWait`` is. It also stops a new node
-  /// until it has found its cluster. A node with seeds founds a cluster only if its own address is
-  /// among them, it has tried the others, and none refuses it. Set this on all nodes. Rings with
-  /// their own store ignore it.
+  /// That also holds back a new node until it has found its cluster. A node with seeds founds a
+  /// cluster only if its own address is among them, most of them answer, and none refuses it. Set
+  /// this on all nodes.
   public var stopsInMinority: Bool = false
 
-  /// The maximum number of locks for which a node remembers the last epoch and the requesters, 1 to
-  /// 16,777,216.
+  /// The maximum number of locks for which a node remembers the last epoch, 1 to 16,777,216.
   ///
-  /// Over the limit, new epochs are higher than necessary. Also, if a member that requested locks
-  /// crashes, every lock is delayed until that member is declared down.
+  /// Over the limit, new epochs are higher than necessary.
   public var lockMemoryLimit = 65_536
 
   /// The number of old tombstones at which a node compacts its state, 1 to 2³⁰.

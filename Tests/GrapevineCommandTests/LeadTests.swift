@@ -63,12 +63,12 @@ import Testing
     #expect(log.line(for: LogRecord(level: .info, node: "c", message: "joined")) == nil)
   }
 
-  @Test func `locks and status show a missing majority, its mistakes and the minority wait`() {
+  @Test func `locks and status show a missing majority, its mistakes and a minority`() {
     let majority: JSON = [
       "ring": "a", "state": "missing", "majorityOf": 3, "votes": 1, "needed": 2,
       "mistakes": JSON.array([["reason": "b\u{1b}", "fix": "c"]]),
     ]
-    let answer: JSON = ["isInMinority": JSON.boolean(true), "majorities": JSON.array([majority])]
+    let answer: JSON = ["connectivity": "minority", "majorities": JSON.array([majority])]
     for lines in [AnswerText.locks(answer, listsAll: false), AnswerText.status(answer)] {
       #expect(lines.contains { $0.hasPrefix("IN A MINORITY") })
       #expect(lines.contains("ring a: NO MAJORITY (1 of 3 votes, 2 needed)"))

@@ -58,10 +58,11 @@ def series(title, election, settling_seconds):
 
 print(f"{f'milliseconds, {rounds} rounds':31} event     minimum  median maximum")
 # A restarted candidate votes after 3 s.
-ours = series("grapevine lead --majority-of 3",
-              Election(lab, "majority", sys.argv[1], 7000, "--json", "--majority-of=3"), 5)
+ours = [series("grapevine lead", Election(lab, "default", sys.argv[1], 7000, "--json"), 5),
+        series("grapevine lead --majority-of 3",
+               Election(lab, "majority", sys.argv[1], 7000, "--json", "--majority-of=3"), 5)]
 lab.start(None, ["etcd", f"--data-dir={lab.folder}/etcd", f"--listen-client-urls={URL}",
                  f"--advertise-client-urls={URL}"], stderr=subprocess.DEVNULL)
 series("etcdctl lock --ttl=1", EtcdElection(lab, "etcd", "etcdctl", None), 1)
 for name, goal in GOALS.items():
-    assert ours[name] <= goal, f"the goal after a {name} is {goal} ms"
+    assert all(medians[name] <= goal for medians in ours), f"the goal after a {name} is {goal} ms"

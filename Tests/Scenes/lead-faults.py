@@ -2,7 +2,7 @@
 
     lead-faults.py GRAPEVINE [SECONDS [SEED]]
 
-A second cluster without the option suffers the same faults, and must fail the same check. The seed
+A second cluster with --minority-wait suffers the same faults, and must fail the same check. The seed
 decides the faults. Most of them aim at the current leader, which the seed doesn't decide.
 """
 
@@ -22,7 +22,7 @@ dice = random.Random(seed)
 # The stop timeout outlasts a lease, so that only the lease can stop a stubborn job in time.
 options = ("--json", "--stop-timeout=4s")
 majority = Election(lab, "majority", sys.argv[1], 7000, *options, "--majority-of=5")
-control = Election(lab, "control", sys.argv[1], 7001, *options)
+control = Election(lab, "control", sys.argv[1], 7001, *options, "--minority-wait=0s")
 elections = (majority, control)
 names = {}
 

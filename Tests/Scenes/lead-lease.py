@@ -10,7 +10,7 @@ import sys
 import time
 
 from support.election import IGNORES_SIGTERM, Election
-from support.lab import Lab, kill, wait_for
+from support.lab import Lab, address, kill, wait_for
 
 lab = Lab(3)
 
@@ -107,13 +107,29 @@ def minority():
     lab.isolate([last])
     for host in sorted(set(lab.hosts) - {last}, key=lambda host: host == term.host):
         kill(election.candidates[host])
-    shows(election, last, "warning: most members don't answer", "--minority-wait")
-    assert len(election.terms()) == 1
-    assert election.leader(after=term.start).start - term.end < 20
+    shows(election, last, "warning: most voters still don't answer")
+    assert 4 < election.leader(after=term.start).start - term.end < 20
     return election
 
 
-for scene in (pause, cut, hand_over, replacement, crash, mistake, minority):
+def lost_hosts():
+    """By default the last host names the missing voters, and leads once they are given up."""
+    election, term = cluster("lost-hosts")
+    time.sleep(4)
+    last, others = term.host, sorted(set(lab.hosts) - {term.host})
+    lab.isolate([last])
+    for host in others:
+        kill(election.candidates[host])
+    shows(election, last, "no majority", "host-{}, host-{}".format(*others), "grapevine recover")
+    time.sleep(15)
+    assert len(election.terms()) == 1
+    recovery = lab.start(last, [sys.argv[1], "recover", f"--join={address(last)}:7000", "--timeout=30s"])
+    assert recovery.wait(60) == 0
+    assert election.leader(after=term.end).host == last
+    return election
+
+
+for scene in (pause, cut, hand_over, replacement, crash, mistake, minority, lost_hosts):
     print("---", scene.__doc__)
     finished = scene()
     assert not any(finished.violations()), finished.violations()

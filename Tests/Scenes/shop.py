@@ -194,7 +194,6 @@ def everything(locks):
     cluster = Cluster(lab, program, dice, locks, 5, STYLES, transport, "everything", locks)
     end = time.time() + seconds
     first = wait_for("a leader", lambda: leaders(cluster, 0))[-1]
-    # This cut gives the default locks two leaders, which shows that overlaps are noticed.
     lab.isolate([first.host])
     wait_for("another leader", lambda: leaders(cluster, 0)[-1].host != first.host)
     time.sleep(0.5)
@@ -216,10 +215,7 @@ def everything(locks):
     recover(cluster)
     audit(cluster)
     print(f"  {len(cluster.terms)} terms, {len(overlaps(cluster))} overlaps; the views converged")
-    if locks == "majority":
-        expect_none("overlapping leaders", overlaps(cluster))
-    else:
-        assert overlaps(cluster), "the control shows no overlapping leaders"
+    expect_none("overlapping leaders", overlaps(cluster))
 
 
 scenes = {"withNode": rolling_updates, "NodeService": rolling_updates, "kills": kills,

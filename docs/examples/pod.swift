@@ -15,7 +15,6 @@ var configuration = Node.Configuration(
 )
 configuration.advertise = environment("POD_IP")
 configuration.gossip.label = environment("POD_NAMESPACE").map { "\($0)/web" }
-configuration.gossip.stopsInMinority = true
 configuration.statusPage = .metrics
 
 let majority = environment("MAJORITY_OF").flatMap { Int($0) }

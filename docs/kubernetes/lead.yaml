@@ -46,7 +46,6 @@ spec:
             - --bind=:7000
             - --join=cron-gossip:7000
             - --status-page=metrics
-            - --stop-in-minority
             - cron
             - --
             - sh

@@ -2,7 +2,7 @@ internal import Grapevine
 internal import GrapevineCore
 
 extension ChildCommand.Lease {
-  /// Follows the lease behind a majority lock, for as long as the lock is held.
+  /// Follows the lease behind a lock, for as long as the lock is held.
   ///
   /// - Throws: `CancellationError` if the lock is already lost.
   init(of lock: OwnershipLock, stopPeriod: Duration) throws {

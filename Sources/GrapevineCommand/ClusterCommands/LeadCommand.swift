@@ -79,7 +79,9 @@ struct LeadCommand: Sendable {
     let fields = session.node.id.fields.adding(["epoch": "\(lock.epoch)"])
     log.report("leading", "leading with epoch \(lock.epoch)", fields)
     try lock.check()
-    if options.majoritySize != nil {
+    if options.majoritySize != nil || options.node.minorityWait == nil
+      || options.node.stopsInMinority
+    {
       command.lease = try ChildCommand.Lease(of: lock, stopPeriod: options.node.interval)
     }
     let health = CommandHealth(

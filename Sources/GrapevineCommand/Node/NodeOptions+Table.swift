@@ -124,7 +124,7 @@ extension NodeOptions {
   static let minorityOption: Option<NodeOptions> =
     Row(
       "--stop-in-minority",
-      "Doesn't lead and isn't ready while the node looks for its cluster, or is in a minority. It "
+      "Isn't ready while the node looks for its cluster, or is in a minority. It "
         + "looks without a timeout. Set it on all nodes."
     )
     .flag(\.stopsInMinority)

@@ -13,7 +13,7 @@ struct NodeOptions: OptionTarget, Sendable, Equatable {
   var label: String?
   var preset = Preset.lan
   var interval: Duration = .milliseconds(500)
-  var minorityWait: Duration = GossipConfiguration().minorityWait
+  var minorityWait: Duration?
   var stopsInMinority: Bool = false
   var initialKeys: [InitialKey] = []
   var state = PeerState.viewer

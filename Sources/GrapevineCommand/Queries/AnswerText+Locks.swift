@@ -19,19 +19,20 @@ extension AnswerText {
   /// Returns a paragraph on the node's majorities, and on its connectivity if that is poor.
   static func majorities(_ answer: JSON) -> [String] {
     var lines: [String] = []
-    if answer.isTrue("isInMinority") {
-      lines.append("IN A MINORITY: most members don't answer, so this node waits to take locks")
-    } else if answer.string("connectivity") == "minority" {
+    if answer.string("connectivity") == "minority" {
       lines.append("IN A MINORITY: most members don't answer")
     } else if answer.string("connectivity") == "searching" {
       lines.append("SEARCHING: this node still looks for its cluster")
     }
     for majority in answer.list("majorities") {
       let word = majority.word
+      // Default locks are worth a line only without a lease.
+      guard majority.count("majorityOf") != nil || word("state") != "reached" else { continue }
+      let size = majority.count("majorityOf") ?? majority.count("voters") ?? 0
       let name =
         majority.string("election") == nil ? "ring \(word("ring"))" : "election \(word("election"))"
       let states = ["reached": "has a majority", "starting": "waiting for its first majority"]
-      let votes = "\(word("votes")) of \(word("majorityOf")) votes, \(word("needed")) needed"
+      let votes = "\(word("votes")) of \(size) votes, \(word("needed")) needed"
       lines.append("\(name): \(states[word("state")] ?? "NO MAJORITY") (\(votes))")
       for mistake in majority.list("mistakes") + majority.list("warnings") {
         let text = ["reason", "fix"].compactMap(mistake.string).joined(separator: "; ")

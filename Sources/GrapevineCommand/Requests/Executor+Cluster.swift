@@ -62,6 +62,24 @@ extension Executor {
     return failures.isEmpty && isAnswered ? 0 : 1
   }
 
+  func recover(timeout: Duration) async throws -> SessionLine {
+    let names: [String]? = try await withThrowingTaskGroup { [node] group in
+      group.addTask { try await node.abandonMissingVoters() as [String]? }
+      group.addTask {
+        try await Task.sleep(for: timeout)
+        return nil
+      }
+      defer { group.cancelAll() }
+      return try await group.next() ?? nil
+    }
+    guard let names else {
+      throw CommandError("not all live members have answered in time: raise --timeout")
+    }
+    let list = names.map(ByteText.word).joined(separator: ", ")
+    let text = names.isEmpty ? "enough voters answer: nothing has changed" : "gave up \(list)"
+    return SessionLine("recovered", text, ["abandoned": names])
+  }
+
   /// Prints whether a member responds by packet, by stream and through relays.
   func reach(_ name: String, timeout: Duration) async throws -> CInt {
     let member = try member(named: name)

@@ -76,6 +76,7 @@ final class Executor: Sendable {
     case .poll(let topic, let payload, let names, let keys, let timeout):
       return { try await self.poll(payload, on: topic, names: names, keys: keys, timeout: timeout) }
     case .reach(let name, let timeout): return { try await self.reach(name, timeout: timeout) }
+    case .recover(let timeout): return call { try await self.recover(timeout: timeout) }
     }
     return nil
   }

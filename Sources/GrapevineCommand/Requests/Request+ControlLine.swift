@@ -10,6 +10,7 @@ extension Request {
     case (.leave, 0): self = .leave
     case (.reload, 2): self = try .reload(keyFile: words[0].text(), mode: words[1].text())
     case (.page, 1): self = try .page(path: words[0].text())
+    case (.recover, 1): try self.init(.recover, CommandOptions(words, of: .recover))
     case (.broadcast, _), (.ask, _), (.reach, _):
       let command: Subcommand = verb == .ask ? .ask : verb == .reach ? .reach : .broadcast
       let options = try CommandOptions(words, of: command)
@@ -40,6 +41,7 @@ extension Request {
       let filters = names.map { "--to=\($0)" } + keys.map { "--key=\($0)" }
       return line(.ask, filters + ["--", topic], payload)
     case .reach(let name, _): return line(.reach, ["--", name])
+    case .recover: return line(.recover, [])
     case .members, .metrics, .prometheus, .help, .show, .listen, .broadcast, .send, .ask, .answer:
       preconditionFailure("no command makes the request \(self)")
     }

@@ -24,11 +24,13 @@ enum Request: Sendable, Equatable {
   /// Asks the members with these `names`, or else those with all `keys`, and fails if one does.
   case poll(topic: String, payload: [UInt8], names: [String], keys: [String], timeout: Duration)
   case reach(name: String, timeout: Duration)
+  case recover(timeout: Duration)
 
   /// How long a command's request waits for other members; nil if it needs none.
   var clusterTimeout: Duration? {
     switch self {
-    case .deliver(_, _, let timeout), .poll(_, _, _, _, let timeout), .reach(_, let timeout):
+    case .deliver(_, _, let timeout), .poll(_, _, _, _, let timeout), .reach(_, let timeout),
+      .recover(let timeout):
       timeout
     default: nil
     }

@@ -2,24 +2,51 @@
 extension Engine {
   package func connectivity(now: Instant) -> Connectivity {
     guard !joins.joining.search.isActive else { return .searching }
-    return locks.minority.isInMinority(liveCount: node.members.liveCount, now: now)
-      ? .minority : .connected
+    guard !node.configuration.stopsInMinority else { return hasStopped ? .minority : .connected }
+    let isRecent = minority.hasRecentLoss(now: now, interval: node.interval)
+    return minority.isInMinority && isRecent ? .minority : .connected
   }
-
-  /// Returns whether the node takes no locks without a lease, because most members don't answer it.
-  package func waitsInMinority(now: Instant) -> Bool { now < locks.minority.endsAt }
 
   /// Why the node still searches; nil if it doesn't.
   package var searchObstacle: SearchObstacle? {
     joins.joining.search.obstacle(joins.joining.seeds, node)
   }
 
-  /// Announces that nodes which stop in a minority must not count this one.
+  /// Announces that this node runs only for one command, so that it neither counts nor votes.
   package mutating func becomeVisitor(now: Instant) {
     _ = try? setReserved(ReservedKeys.visitor, [], now: now)
   }
 
+  /// Whether a node with `stopsInMinority` hears fewer than half of the members, or they it.
+  private var hasStopped: Bool {
+    node.configuration.stopsInMinority && (minority.isInMinority || detector.damping.isActive)
+  }
+
   var isolation: Isolation? {
-    locks.grace.isInMinority ? .blocked : joins.joining.search.isolation(joins.joining.seeds, node)
+    hasStopped ? .blocked : joins.joining.search.isolation(joins.joining.seeds, node)
+  }
+
+  /// Handles a member that is no longer live; it `hasEnded` if it left or its exit is confirmed.
+  mutating func handleDeparture(of key: MemberKey, hasEnded: Bool) {
+    // A scale-down may kill members in their drain period.
+    if !hasEnded, !liveness.showsExit(of: key), let slot = node.members.slot(of: key),
+      node.isResident(slot)
+    {
+      minority.recordLoss(inSlot: slot, node)
+    } else {
+      minority.recordEnd(of: key)
+    }
+    reviewConnectivity()
+    locks.handleDeparture(of: key, hasEnded: hasEnded, &node)
+  }
+
+  mutating func reviewConnectivity() {
+    let wasInMinority = minority.isInMinority
+    minority.review(node)
+    locks.voting.canvass.isInMinority = minority.isOutweighed
+    guard minority.isInMinority != wasInMinority, node.configuration.stopsInMinority else { return }
+    let (live, all) = (minority.liveCount, minority.liveCount + minority.lossCount)
+    node.emit(.detail(wasInMinority ? .regainedContact : .minority(answers: live, members: all)))
+    node.emit(.peerChanged(node.id))
   }
 }

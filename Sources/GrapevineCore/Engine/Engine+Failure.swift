@@ -8,7 +8,7 @@ extension Engine {
   mutating func detectFailures() {
     if node.clock >= detector.rings.dueAt { detector.updateRings(&node) }
     pushRefutation(detector.checkReachability(&node))
-    if detector.damping.isActive != locks.grace.isDamped { locks.toggleDamping(&node) }
+    if detector.damping.isActive != locks.isDamped { locks.toggleDamping(&node) }
     var pass = detector.beginPass(trustingObservers: !locks.isInUse)
     while let finding = detector.next(&pass, &node) {
       messaging.membersDidChange(at: node.clock)
@@ -16,7 +16,7 @@ extension Engine {
       case .pushStatus(let key): pushStatus(of: key)
       case .pushExit(let key, let isChecked): pushExit(of: key, isChecked: isChecked)
       case .declaredDown(let key, let detection, let isAnnouncer):
-        locks.handleDeparture(of: key, detection == .exit ? .ended : departure(of: key), &node)
+        handleDeparture(of: key, hasEnded: detection == .exit)
         if isAnnouncer { pushStatus(of: key) } else if detection != .exit { announceUpdate() }
       case .unrefutedReport(let claim, let slot):
         if merge(claim, slot, via: .challenge) { announceUpdate() }
@@ -24,17 +24,12 @@ extension Engine {
     }
   }
 
-  /// Returns what this node knows of a member that is down without a confirmed exit.
-  func departure(of key: MemberKey) -> Locks.Departure {
-    liveness.showsExit(of: key) ? .closed : .silent
-  }
-
   /// Handles a closed liveness connection, and pushes an exit report if the close indicates a
   /// crash.
   mutating func handleLivenessClose(_ closure: StreamClosure, on id: StreamID) {
-    guard let key = liveness.handleClose(closure, of: id, &node),
-      detector.handleExit(of: key, &node)
-    else { return }
+    guard let key = liveness.handleClose(closure, of: id, &node) else { return }
+    locks.voting.records.recordClose(by: key, now: node.clock)
+    guard detector.handleExit(of: key, &node) else { return }
     // Members with locks check for themselves, and would only lose time by waiting for this node.
     guard locks.isInUse || !detector.exits.holdMark(about: key, node) else { return }
     pushExit(of: key, isChecked: false)
@@ -83,7 +78,6 @@ extension Engine {
     guard !node.isSuperseded else { return }
     // Refuting may have raised the generation, in which case the pinged instance no longer exists.
     guard ping.target == node.key else { return }
-    if ping.section != nil { locks.handleSuspicion(by: peer, &node) }
     let claim = (ping.section?.claim).map { detector.ownStatus(inReplyTo: $0, node) }
     node.acknowledge(ping.sequence, node.key, to: source, claim: claim)
   }

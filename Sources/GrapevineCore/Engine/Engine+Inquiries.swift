@@ -6,8 +6,8 @@ extension Engine {
 
   /// Adds a member that joined or came back to all requests that need an answer from every live
   /// member.
-  mutating func addToPendingRequests(_ key: MemberKey, isReturning: Bool) {
-    locks.add(key, isReturning: isReturning, isJoining: !joins.pending.isEmpty, &node)
+  mutating func addToPendingRequests(_ key: MemberKey) {
+    locks.add(key, &node)
     queries.replication.addMember(key)
     joins.joining.handleNewPeer(now: node.clock)
   }
@@ -28,9 +28,10 @@ extension Engine {
   private mutating func answer(_ request: Inquiry.Request, to peer: MemberKey) -> Inquiry.Reply {
     switch request {
     case .version: .version(version(of: peer) ?? 0)
-    case .lock(let lock): .lock(locks.answer(single: lock, to: peer, &node))
+    case .lock(let lock): .lock(locks.answer(lock, to: peer, &node))
     case .locks(let batch): .locks(locks.answer(batch, to: peer, &node))
-    case .lease(let lease): .lease(locks.answer(lease, to: peer, &node))
+    case .lease(let lease): locks.answer(lease, to: peer, &node)
+    case .vote(let request): .vote(locks.answer(request, to: peer, &node))
     case .echo(let echo):
       .echo(Echo(packetSize: min(echo.packetSize, node.configuration.maximumPacketSize)))
     case .report(let checkup, let page):
@@ -55,12 +56,12 @@ extension Engine {
     _ sequence: SequenceNumber,
     from peer: MemberKey
   ) {
-    locks.recordAnswer(from: peer, &node)
     switch reply {
     case .version(let version):
       queries.replication.confirm(by: peer, version: version, sequence: sequence, &node)
-    case .lock(let lock): locks.handle(single: lock, sequence, from: peer, &node)
-    case .locks(let batch): locks.handle(batch, sequence, from: peer, &node)
+    case .lock(let lock): locks.handle([lock], sequence, from: peer, &node)
+    case .locks(let batch): locks.handle(batch.items, sequence, from: peer, &node)
+    case .vote(let vote): locks.handle(vote, sequence, from: peer, &node)
     case .lease(let lease): locks.handle(lease, sequence, from: peer, &node)
     case .echo(let echo): queries.checkups.handle(echo, sequence, from: peer, &node)
     case .report(let page): queries.checkups.handle(page, sequence, from: peer, &node)

@@ -42,11 +42,14 @@ extension Engine {
   package var takeoverCount: Int { names.takeovers.count }
   /// The maximum number of lock packets sent at one deadline, excluding packets to relays.
   package var lockPacketLimit: Int {
-    let leaseCount = locks.rings.count { $0.lease != nil }
+    let leaseCount = locks.rings.count { $0.majority != nil } + (locks.isInUse ? 2 : 0)
     // The rounds for a pre-vote, for the lease and for its claims can follow each other at once.
     return (locks.sessions.isEmpty ? 0 : Locks.packetLimit + 1) + 3 * leaseCount
       * node.livePeerCount
   }
+
+  /// The maximum number of missing seeds that the node calls at one deadline.
+  package var seedCallLimit: Int { locks.isInUse ? heartbeats.seeds.count : 0 }
 
   /// The highest epoch that the node knows for a lock.
   package func knownEpoch(of id: LockID) -> LockEpoch { locks.memory.epoch(of: id) }

@@ -94,7 +94,7 @@ extension Engine: SelfVerifying {
       "\(statuses.pending.statuses.count) and \(statuses.pending.newMembers.count) pending updates"
     )
     try require(
-      max(locks.memory.count, locks.possibleHolders.lockCount) <= configuration.lockMemoryLimit,
+      locks.memory.count <= configuration.lockMemoryLimit,
       "\(locks.memory.count) lock promises"
     )
     try messaging.verifyLimits(configuration.messages)

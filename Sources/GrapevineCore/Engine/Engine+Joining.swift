@@ -78,10 +78,10 @@ extension Engine {
 
   /// Makes the node look for its cluster, unless it has already had a peer or a lock.
   private mutating func beginSearch(heedsRefusals: Bool) {
-    if locks.grace.isNew {
+    if locks.isNew {
       joins.joining.search.begin(heedsRefusals: heedsRefusals || node.configuration.stopsInMinority)
     }
-    locks.setSearching(joins.joining.search.isActive, &node)
+    locks.voting.canvass.isSearching = joins.joining.search.isActive
   }
 
   private mutating func advanceJoining() {
@@ -98,7 +98,9 @@ extension Engine {
       }
     } while node.clock >= joins.joining.nextDue(node)
     guard wasSearching, !joins.joining.search.isActive else { return }
-    locks.setSearching(false, &node)
+    locks.voting.canvass.isSearching = false
+    locks.voting.canvass.hurry(now: node.clock)
+    locks.followVoting(&node)
     if joins.joining.search.phase == .founded { node.emit(.detail(.founded)) }
     node.emit(.peerChanged(node.id))
   }

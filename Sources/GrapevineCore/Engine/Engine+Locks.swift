@@ -32,7 +32,9 @@ extension Engine {
   /// Makes every later claim that this node starts or answers exceed `epoch`.
   package mutating func raiseEpoch(of id: LockID, to epoch: LockEpoch, now: Instant) {
     tick(now)
-    if epoch > locks.memory.epoch(of: id) { locks.memory.promise(id, epoch, to: node.key, &node) }
+    if epoch > locks.memory.epoch(of: id) {
+      locks.memory.promise(id, epoch, to: node.key, now: node.clock)
+    }
   }
 
   /// Returns the epoch of a lock that this node holds, or nil if it doesn't hold the lock.
@@ -42,23 +44,24 @@ extension Engine {
   /// processed yet.
   package func holds(_ id: LockID, epoch: LockEpoch, now: Instant) -> Bool {
     guard let claim = locks.claims[id], claim.isHeld, claim.epoch == epoch else { return false }
-    return locks.lease(in: claim.ring)?.isRunning(at: now) != false
-      && locks.survivesPause(now.since(heartbeats.nextRoundAt), node)
+    return locks[leaseIn: claim.ring].isRunning(at: now)
+      || locks.minorityWait(in: claim.ring, node) != nil
+      || locks.leaseOwner(of: claim.ring) == nil && locks.voting.isAlone(node)
   }
 
   /// Returns whether the node may take locks in a ring.
   package func canAcquireLocks(in ring: RingID? = nil, now: Instant) -> Bool {
-    now >= locks.allowedAt(in: ring, now: now)
+    now >= locks.readyAt(in: ring, now: now)
   }
 
   /// Returns whether the node holds or is acquiring a lock.
   package func isClaiming(_ id: LockID) -> Bool { locks.claims[id] != nil }
 
   /// Returns the start and the end of the node's lease in a ring, which may just have expired.
-  package func leaseTerm(in ring: RingID) -> Range<Instant>? { locks.lease(in: ring)?.term }
+  package func leaseTerm(in ring: RingID) -> Range<Instant>? { locks[leaseIn: ring].term }
 
-  /// Returns the status of each majority ring that the node is in.
+  /// Returns the status of each ring whose locks the engine grants.
   package func majorities(now: Instant) -> [MajorityStatus] {
-    locks.rings.compactMap { $0.status(now: now) }
+    locks.rings.compactMap { locks.status(of: $0, now: now) }
   }
 }

@@ -161,11 +161,15 @@ extension Engine {
     detector.handleStatusChange(slot, before: before, &node)
     messaging.membersDidChange(at: node.clock)
     if node.members.isLive(slot), before?.state != .alive {
-      addToPendingRequests(key, isReturning: before != nil)
+      if minority.lossCount > 0 {
+        minority.recordArrival(inSlot: slot, node)
+        reviewConnectivity()
+      }
+      addToPendingRequests(key)
     } else if node.members.status(slot).state == .left {
-      locks.handleDeparture(of: key, .ended, &node)
+      handleDeparture(of: key, hasEnded: true)
     } else if node.members.isDown(slot), before?.state == .alive {
-      locks.handleDeparture(of: key, departure(of: key), &node)
+      handleDeparture(of: key, hasEnded: false)
     }
   }
 

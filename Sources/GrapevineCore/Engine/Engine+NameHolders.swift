@@ -104,7 +104,7 @@ extension Engine {
     joins.extendDeadline(index, node)
     names.waitedAt = node.clock
     // The cluster exists, so this node must not take its locks meanwhile.
-    if locks.grace.isNew { locks.beginGrace(&node) }
+    if locks.isNew { locks.beginGrace(&node) }
   }
 
   /// Handles a `nameHeld` refusal, which says that another instance or process has this node's

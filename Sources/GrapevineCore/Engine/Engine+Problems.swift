@@ -86,10 +86,11 @@ extension Engine {
         ?? node.members.hasReportedLimit
     case .detail(.behind(let stall)):
       replication.stalls(node).contains { $0.member == stall.member }
-    case .detail(.minority(.timedOut)):
-      !hasPeers(atLeast: (locks.minority.formerMemberCount - 1) / 2)
-    case .detail(.minority): waitsInMinority(now: now)
-    case .detail(.majority(let status)): current(status)?.state == .missing
+    case .detail(.minority): minority.isInMinority
+    case .detail(.majority(let status)):
+      current(status).map {
+        $0.state == .missing && $0.obstacle == status.obstacle && $0.goesOn == status.goesOn
+      } == true
     case .detail(.majorityMistake(let mistake, let status)):
       current(status)?.mistakes.contains(mistake) == true
     case .detail(.crowdedZone(let zone, let status)): current(status)?.crowdedZone == zone

@@ -25,7 +25,7 @@ extension Engine {
       locks: LockReport(
         heldCount: locks.claims.count { $0.value.isHeld },
         majorities: majorities(now: now),
-        isInMinority: waitsInMinority(now: now)
+        isInMinority: majorities(now: now).contains { $0.obstacle != nil && !$0.goesOn }
       ),
       stalls: replication.stalls(node).sorted { $0.member < $1.member },
       detections: node.outbox.detections,

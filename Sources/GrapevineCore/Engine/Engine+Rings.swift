@@ -23,6 +23,7 @@ extension Engine {
     }
     _ = try setReserved(scope.key, value, now: now)
     locks.enter(scope, terms, &node)
+    if locks.wantsLease { joins.joining.beginWaiting(node) }
   }
 
   /// Updates this node's announcement in a scope.
@@ -75,14 +76,19 @@ extension Engine {
       members: members.sorted { $0.member.id < $1.member.id },
       acceptsChanges: canStoreChanges(in: scope),
       clusterSize: node.members.liveCount,
-      locksAllowedAt: locks.allowedAt(in: scope.id, now: now),
+      locksAllowedAt: locks.readyAt(in: scope.id, now: now),
       isLeaseAtRisk: locks.rings.first { $0.id == scope.id }?.reportedStatus?.isAtRisk == true
     )
   }
 
-  /// Returns the name of a majority ring in which this node is too new to vote.
-  package func firstRingWithoutVote(now: Instant) -> String? {
-    locks.rings.first { now < $0.lease?.voter.votesFrom ?? .zero }?.terms.name
+  /// Returns a ring in which this node is too new to vote, or has had no lease yet.
+  package func firstStartingRing(now: Instant) -> MajorityStatus? {
+    let ring = locks.rings.first { ring in
+      // The other members of a majority ring may start only once this one is ready.
+      let needsLease = ring.usesRoster || ring.majority != nil && joins.joining.search.isActive
+      return needsLease && !ring.hasStarted || now < ring.majority?.votesFrom ?? .zero
+    }
+    return ring.flatMap { locks.status(of: $0, now: now) }
   }
 
   /// Declines the lost locks that the user still lists as held, since its threads must be blocked.

@@ -111,6 +111,7 @@ extension Engine {
     case .join(let ticket): joins.finish(ticket, .failed(failure), &node)
     case .liveness: liveness.handleFailure(failure, of: session, &node)
     case .exitCheck: detector.exits.handle(.failure(failure), of: id, &node)
+    case .voterCheck: handleVoterCheck(.failure(failure), on: id)
     case .checkup:
       if failure == .busy, let peer = session.peer {
         queries.checkups.handleStreamAnswer(from: peer)
@@ -143,6 +144,7 @@ extension Engine {
     case .checkup where key == session.peer: queries.checkups.handleStreamAnswer(from: key)
     case .probe: handleProbeAnswer(on: session.id, from: key)
     case .exitCheck: detector.exits.handle(.success(key), of: session.id, &node)
+    case .voterCheck: handleVoterCheck(.success(key), on: session.id)
     case .takeover where !isSelf:
       completeTakeover(names.handleStreamResult(on: session.id, .success(key), &node))
     case .nameCheck:

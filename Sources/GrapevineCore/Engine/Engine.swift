@@ -18,6 +18,7 @@ package struct Engine: Sendable {
   var detector: FailureDetector
   var liveness = Liveness()
   var joins = Joins()
+  var minority: Minority = Minority()
   var names = Names()
 
   // MARK: Services
@@ -57,7 +58,7 @@ package struct Engine: Sendable {
     let before = node.clock
     node.clock = max(node.clock, now)
     // This comes last, so that a pause is given as the reason for the locks that it has cost.
-    defer { if locks.hasRings { locks.expireLeases(&node) } }
+    defer { if locks.isInUse { locks.expireLeases(.leaseExpired, &node) } }
     let lateness = node.clock.since(heartbeats.nextRoundAt)
     guard !node.isSuperseded, lateness > node.interval.half else { return }
     heartbeats.rescheduleRound(at: node.clock)
@@ -147,7 +148,7 @@ extension Engine {
     for key in node.expireMembers() { forgetMember(key) }
     node.members.updateCachedLists { $0.beginRound() }
     heartbeats.recordMemberCount(node.members.count)
-    if !locks.isInUse { locks.minority.forgetOldLosses(now: node.clock) }
+    if minority.lossCount > 0 { reviewConnectivity() }
     inquiries.expireRelays(&node)
     node.acks.expire(interval: node.interval, now: node.clock)
     if node.phase == .left {
@@ -169,7 +170,9 @@ extension Engine {
     if let silent = detector.runSample(inRound: heartbeats.roundCount, &node) {
       replication.syncWithoutPackets(with: silent, &node)
     }
-    liveness.runRound(observing: detector.observations, &node)
+    if locks.isInUse, node.phase == .active { reviewVoters() }
+    let voters = locks.isInUse ? locks.voting.records.voters : []
+    liveness.runRound(observing: detector.observations, voters: voters, &node)
     heartbeats.attemptReconnect(&node)
     if messaging.hasChannels { messaging.runRound(isLossy: network.isLossy, &node) }
   }

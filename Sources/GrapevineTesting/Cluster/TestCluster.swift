@@ -92,7 +92,6 @@ extension TestCluster {
     configuration.logSink = nil
     configuration.gossip.interval = .milliseconds(25)
     configuration.gossip.lockGrace = .milliseconds(25)
-    configuration.gossip.minorityWait = .milliseconds(1_500)
     configure(&configuration)
     let (node, others) = (try Node(configuration), nodes)
     state.withLock { $0.nodes.append(node) }

@@ -123,6 +123,7 @@ struct Forger {
     if sequence & 9 == 9 { request = .locks(batch { $0.lockRequest() }) }
     if sequence & 25 == 8 { request = .echo(Echo(packetSize: choices.below(2_000))) }
     if sequence & 25 == 24 { request = .report(checkup: sequence, page: UInt8(choices.below(3))) }
+    if sequence & 25 == 16 { request = voteRequest() }
     if sequence & 6 == 6 {
       let hops = 1 + UInt8(choices.below(Int(Inquiry.Route.hopLimit)))
       request = .relayed(request, Inquiry.Route(target: key(), hops: hops))
@@ -132,6 +133,7 @@ struct Forger {
 
   mutating func appendReply(to bytes: inout [UInt8]) {
     let sequence = sequence()
+    guard sequence & 17 != 16 else { return Inquiry.write(.vote(vote()), sequence, to: &bytes) }
     guard sequence & 1 != 0 else {
       return Inquiry.write(.version(choices.number()), sequence, to: &bytes)
     }
@@ -159,6 +161,38 @@ struct Forger {
     let request = lockRequest()
     let answer = LockAnswer.allCases[choices.below(LockAnswer.allCases.count)]
     return LockReply(id: request.id, epoch: request.epoch, answer: answer)
+  }
+
+  private mutating func roster() -> Roster {
+    let sets = (0...choices.below(Roster.setLimit)).map { _ in
+      let voters = (0...choices.below(Roster.voterLimit)).map { _ in key() }
+      return Roster.VoterSet(number: choices.number(), voters: Set(voters).sorted())
+    }
+    return Roster(founding: max(1, choices.number()), sets: Set(sets).sorted())
+  }
+
+  private mutating func voteRequest() -> Inquiry.Request {
+    let choice = choices.byte()
+    guard choice & 4 == 0 else {
+      return .lease(LeaseRequest(ring: 0, size: 0, interval: .zero, isPreVote: choice & 1 != 0))
+    }
+    var request = VoteRequest(roster: roster())
+    (request.isPreVote, request.hasLease) = (choice & 1 != 0, choice & 2 != 0)
+    (request.highestEpoch, request.listVersion) = (choices.number(), choices.number())
+    request.memory = .nanoseconds(choices.number())
+    return .vote(request)
+  }
+
+  private mutating func vote() -> Vote {
+    let choice = choices.byte()
+    var vote = Vote(roster: choice & 8 == 0 ? roster() : nil)
+    (vote.agrees, vote.isActive, vote.list.hasMore) = (
+      choice & 1 == 0, choice & 2 != 0, choice & 4 != 0
+    )
+    (vote.endedVoters, vote.highestEpoch) = (choices.number(), choices.number())
+    (vote.longestMemory, vote.list.end) = (.nanoseconds(choices.number()), choices.number())
+    vote.list.changes = (0..<choices.below(4)).map { .init(key(), isListed: $0 < 2) }
+    return vote
   }
 
   private mutating func lockRequest() -> LockRequest {

@@ -20,7 +20,9 @@ struct BrokenLinkTests {
     var pump = Pump()
     for index in 0..<count { _ = pump.add("node-\(index)") }
     for index in 1..<count { _ = pump.join(index, to: 0) }
-    pump.run(for: .seconds(6))
+    // The first node gets a lease.
+    pump.engines[0].claimLock(LockID(rawValue: 1), now: pump.now)
+    pump.run(for: .seconds(8))
     pump.forget()
     return pump
   }
@@ -88,7 +90,6 @@ struct BrokenLinkTests {
     Self.cut(&pump, cuts, streams: streams)
     let time = try #require(Self.timeToLock(0, in: &pump), "\(name): no lock")
     Environment.report("\(name): first lock \(time)")
-    // A longer time could mean that the node skipped the member instead of reaching it.
     #expect(time >= .milliseconds(250) && time <= .milliseconds(800))
   }
 
@@ -159,10 +160,12 @@ struct BrokenLinkTests {
       pump.engines[0].releaseLock(Self.lock, now: pump.now)
       pump.run(for: .seconds(1))
     }
-    #expect(pump.engines[0].metrics.requestsOut == 5 * 2 * 5)
+    let topics = pump.packets(.request).map { $0.bytes[20] }.filter { $0 != Inquiry.voteTopic }
+    for topic in [Inquiry.versionTopic, Inquiry.batchTopic] {
+      #expect(topics.count { $0 == topic } == 5 * 5)
+    }
+    #expect(!topics.contains(Inquiry.relayTopic))
     #expect(pump.engines.allSatisfy { $0.metrics.requestsOut == 0 || $0.localID.name == "node-0" })
-    let sizes = Set(pump.packets(.request).map(\.bytes.count))
-    #expect(sizes.allSatisfy { $0 < 48 }, "\(sizes)")
   }
 
   @Test func `if a relay drops the request, the next relay is tried`() throws {

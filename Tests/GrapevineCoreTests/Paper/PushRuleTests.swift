@@ -89,7 +89,7 @@ import Testing
 
   @Test(arguments: [1, 20])
   func `changes beyond a burst of pushLimit share the pushes of two collectors`(limit: Int) throws {
-    Environment.enableMutation()
+    Mutation.enableFromEnvironment()
     var configuration = GossipConfiguration()
     configuration.pushPause = .zero
     configuration.pushLimit = limit

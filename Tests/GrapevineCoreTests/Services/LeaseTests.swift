@@ -1,4 +1,5 @@
 import GrapevineCore
+import TestSupport
 import Testing
 
 /// A node in a ring with a majority of three, whose two other members are scripted.
@@ -18,7 +19,7 @@ private struct Ring {
 
   /// Joins the ring, and runs for `age` milliseconds.
   init(age: Int = 5_200) throws {
-    Environment.enableMutation()
+    Mutation.enableFromEnvironment()
     try stage.engine.joinRing(Self.scope, RingTerms(majorityOf: 3), announcing: [], now: stage.now)
     try run(for: age)
   }

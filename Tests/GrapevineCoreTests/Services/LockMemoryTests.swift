@@ -1,4 +1,5 @@
 import GrapevineCore
+import TestSupport
 import Testing
 
 /// Tests a node's replies to lock requests when it remembers or has evicted its promises.
@@ -36,38 +37,22 @@ struct LockMemoryTests {
     #expect(try stage.ask(2, first, 6) == LockReply(first, 6, .free))
   }
 
-  @Test func `the reply to a holder lists every promise with a higher epoch`() throws {
-    var stage = Self.makeStage()
-    #expect(try stage.ask(0, first, 5) == LockReply(first, 5, .free))
-    #expect(try stage.ask(1, first, 6) == LockReply(first, 6, .free))
-    let request = LockRequest(id: first, epoch: 3, isHeld: true)
-    guard case .locks(let batch) = try stage.ask(2, .locks(.init(pauseLimit: 1, items: [request])))
-    else { throw MalformedDatagram.malformed }
-    #expect(batch.items.map(\.promise?.epoch) == [5, 6])
-  }
-
   @Test func `a holder is outbid if another member has held the lock since`() throws {
-    Environment.enableMutation()
+    Mutation.enableFromEnvironment()
     var stage = Self.makeStage()
     #expect(try stage.ask(0, first, 5, isHeld: true) == LockReply(first, 5, .free))
     #expect(try stage.ask(1, first, 6, isHeld: true) == LockReply(first, 6, .free))
-    // Only a batch tells a grant from a mere promise.
-    let request = LockRequest(id: first, epoch: 5, isHeld: true)
-    guard case .locks(let batch) = try stage.ask(0, .locks(.init(pauseLimit: 1, items: [request])))
-    else { throw MalformedDatagram.malformed }
-    #expect(batch.items.first == LockReply(first, 6, .outbid))
+    #expect(try stage.ask(0, first, 5, isHeld: true) == LockReply(first, 6, .outbid))
   }
 
   @Test func `a holder's repeated request gets the same reply`() throws {
-    var configuration = Stage.wide
-    configuration.lockGrace = .milliseconds(1)
-    var stage = Stage(3, configuration)
-    stage.engine.claimLock(first, now: stage.now)
-    // The node itself claims the lock with a higher epoch, which no member has granted.
+    var stage = Self.makeStage()
+    // A mere claim with a higher epoch doesn't depose the holder.
+    #expect(try stage.ask(2, first, 7) == LockReply(first, 7, .free))
     for _ in 0..<2 {
       #expect(try stage.ask(0, first, 5, isHeld: true) == LockReply(first, 5, .free))
     }
-    #expect(try stage.ask(1, first, 6) != LockReply(first, 6, .free))
+    #expect(try stage.ask(1, first, 6) == LockReply(first, 7, .outbid))
   }
 }
 

@@ -36,20 +36,6 @@ enum Environment {
     return "SLOW=1 SEED=0x\(seed) CASES=1 swift test --filter \(filter)"
   }
 
-  /// Enables the mutation that `FAULT` names, which needs the `PlantedFaults` trait.
-  static func enableMutation() {
-    guard let text = getenv("FAULT") else { return }
-    let name = String(cString: text)
-    #if PlantedFaults
-      guard let fault = Mutation(rawValue: name) else {
-        preconditionFailure("there is no fault \(name)")
-      }
-      Mutation.current = fault
-    #else
-      preconditionFailure("this build has no faults; \(name) needs --traits PlantedFaults")
-    #endif
-  }
-
   private static func number(named name: String) -> UInt64? {
     guard let text = getenv(name) else { return nil }
     let value = String(cString: text)

@@ -49,8 +49,7 @@ import Testing
     try start([[0, 3], [0], [3], []], silent: [3])
     #expect(obstacles == [.untried, .unlisted, .untried])
     try simulation.run(for: .seconds(40))
-    #expect(obstacles == [nil, nil, .unlisted])
-    #expect((0..<3).filter { simulation.read($0) { $0.canAcquireLocks(now: $1) } } == [0, 1])
+    #expect(obstacles == [nil, nil, .silent])
     let more = addresses([2]) + ["unknown.test"]
     simulation.mutate(2) { _ = $0.beginJoinCall(more, .once, timeout: nil, now: $1) }
     try simulation.run(for: .seconds(5))

@@ -13,13 +13,14 @@ enum SimulateLocks {
       guard options.drawsIslands else {
         return try HandOverTrial(seed: $0, usesMajority: options.usesMajority, trace: trace).run()
       }
-      _ = try IslandTrial(seed: $0, stopsInMinority: false, trace: trace).run()
-      return try IslandTrial(seed: $0, stopsInMinority: true, trace: trace).run()
+      let variant: IslandTrial.Settings = $0.isMultiple(of: 2) ? .stopsInMinority : .minorityWait
+      _ = try IslandTrial(seed: $0, variant, trace: trace).run()
+      return try IslandTrial(seed: $0, .default, trace: trace).run()
     }
     let reports = runs.reports
     var outcome = runs.outcome(summing: [
       "episodes": \.episodes, "splits": \.splits, "starts": \.starts, "losses": \.losses,
-      "overruns": \.overruns,
+      "overruns": \.overruns, "recoveries": \.recoveries,
     ])
     if !options.drawsIslands {
       outcome.add(["longest_gap_ms": (reports.map(\.longestGap).max() ?? .zero).milliseconds])

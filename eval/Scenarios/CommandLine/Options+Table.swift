@@ -273,9 +273,9 @@ extension Options {
       .flag(\.listsFaults).only(for: [.simulate]),
     Row("--trace", "Prints each event on its own line, for one seed.").flag(\.printsTrace)
       .only(for: [.simulate, .simulateLocks, .surveyServices]),
-    Row("--majority", "Runs rings with majority locks, which no partition excuses.")
+    Row("--majority", "Runs rings with majorityOf.")
       .flag(\.usesMajority).only(for: [.simulateLocks]),
-    Row("--islands", "Runs elections behind a slow DNS instead, with and without stopsInMinority.")
+    Row("--islands", "Runs elections behind a slow DNS instead, with cold starts and reboots.")
       .flag(\.drawsIslands).only(for: [.simulateLocks]),
     Row("--bad-days", "Puts up to a third of the members in trouble, or breaks a link of zones.")
       .flag(\.drawsBadDays).only(for: [.survey]),

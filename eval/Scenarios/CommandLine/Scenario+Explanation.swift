@@ -136,8 +136,8 @@ extension Scenario {
     join, leave, crash, pause and are cut off, and so are nodes outside the ring. A run fails if \
     it breaks one of five promises: exclusion, fencing, stability, progress or economy. \
     docs/guides/locks.md states them. \
-    With --majority, clocks also drift, single links fail, and \
-    members are replaced behind cuts. Each failure prints the command that repeats it.
+    Clocks also drift, single links fail, and members are replaced behind cuts. If the voters lose \
+    too many hosts, the operator gives those up. Each failure prints the command that repeats it.
     """,
     .surveyServices: """
     Simulates one random service for each seed, starting at --seed. Services differ in their \

@@ -43,6 +43,7 @@ package final class ExchangeCheck: FullCheck, Check {
     var suspectedCount: Int
     var replicationWaitCount: Int
     var lockPacketLimit: Int
+    var seedCallLimit: Int
     /// The number of contested names whose current holders are being probed.
     var takeoverCount: Int
   }
@@ -82,6 +83,7 @@ package final class ExchangeCheck: FullCheck, Check {
           + engine.exitCheckCount,
         replicationWaitCount: engine.replicationWaitCount,
         lockPacketLimit: engine.lockPacketLimit,
+        seedCallLimit: engine.seedCallLimit,
         takeoverCount: max(states[node].takeoverCount, engine.takeoverCount)
       )
       states[node].limits.otherZoneCount = max(states[node].zones.named, zones.named) - 1
@@ -257,7 +259,7 @@ extension ExchangeCheck {
 
     private func limitAtDeadline(of kind: PacketKind, _ load: Load) -> Int {
       switch kind {
-      case .heartbeat: heartbeats
+      case .heartbeat: heartbeats + load.seedCallLimit
       case .push: load.newPushCount * push
       // Pings go to silent members, suspects that must be notified, holders of contested names, and
       // a few members whose reachability is being tested.

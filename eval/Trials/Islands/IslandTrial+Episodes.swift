@@ -26,10 +26,12 @@ extension IslandTrial {
     {
       few.append(most.removeFirst())
     }
-    switch random.index(few.isEmpty ? 2 : 5) {
+    switch random.index(few.isEmpty ? 3 : 8) {
     case 0: try rollOut()
     case 1: try startWithoutDNS()
-    case 2: try replaceDead(most, survivors: few)
+    case 2: try restart(hosts.filter { _ in random.chance(2, outOf: 3) })
+    case 3: try replaceDead(most, survivors: few)
+    case 4: try rebootCutOff(few[0])
     default: try cut(few, from: most)
     }
     try settle(hosts, after: "the end of an episode")
@@ -65,15 +67,41 @@ extension IslandTrial {
     for node in dead.flatMap(\.nodes) { crash(node) }
     try checkIsland(survivors, is: .minority)
     for host in dead { addHost(memberCount: host.nodes.count) }
+    guard settings != .minorityWait else { return }
+    report.recoveries += 1
+    simulation.mutate(survivors[0].nodes[0]) { $0.abandonMissingVoters(now: $1) }
+  }
+
+  /// Kills processes or their hosts, and starts them again; the cluster must recover by itself.
+  private func restart(_ group: [SimulatedHost]) throws(Violation) {
+    let kind: CrashKind = random.chance(1, outOf: 2) ? .process : .host
+    for node in group.flatMap(\.nodes) { crash(node, kind) }
+    for host in group { host.listing = .zero..<Instant.never }
+    try run(for: .milliseconds([100, 5_000, 100_000][random.index(3)]))
+    for host in group {
+      reboot(host)
+      try run(for: .milliseconds(random.index(1_000)))
+    }
+  }
+
+  /// Reboots a host whose network comes up late; it must not found a second cluster.
+  private func rebootCutOff(_ host: SimulatedHost) throws(Violation) {
+    guard hosts.count > 2 else { return }
+    // DNS lists all hosts by then.
+    try run(for: .seconds(10))
+    for node in host.nodes { crash(node) }
+    simulation.isolate(host.nodes)
+    reboot(host)
+    try checkIsland([host], is: .searching)
+    simulation.healAll()
   }
 
   private func cut(_ few: [SimulatedHost], from most: [SimulatedHost]) throws(Violation) {
     report.splits += 1
-    allowsTwoLeaders = few.flatMap(\.nodes).contains(where: leaders.contains)
     simulation.isolate(few.flatMap(\.nodes))
     try checkIsland(few, is: .minority)
-    try settle(most, after: "a cut")
-    allowsTwoLeaders = false
+    // One side has most of the voters.
+    try wait("no side has a leader") { !leaders.isEmpty }
     simulation.healAll()
   }
 
@@ -93,11 +121,9 @@ extension IslandTrial {
     // The second look can come after the minority wait, and after the lost members have expired.
     for time in [Self.stopLimit, .seconds(random.index(60))] {
       try run(for: time)
-      if !stopsInMinority {
+      if settings == .minorityWait {
         try wait("the island \(nodes) has no leader") { nodes.count(where: leaders.contains) == 1 }
-      } else if nodes.contains(where: leaders.contains)
-        || states(of: island).contains(where: { $0 != state })
-      {
+      } else if settings == .stopsInMinority, states(of: island).contains(where: { $0 != state }) {
         throw violation(.stop, "the island \(nodes) is \(states(of: island).map(\.rawValue))")
       }
     }

@@ -8,33 +8,33 @@ import GrapevineSharding
 /// The last member of each host is a candidate from its start. The hosts start cold, go through
 /// random episodes, and scale down to one.
 package final class IslandTrial {
+  package enum Settings: Sendable { case `default`, stopsInMinority, minorityWait }
+
   enum Guarantee: String {
-    case exclusion = "with stopsInMinority, only a fresh cut gives a second leader"
-    case stop = "with stopsInMinority, an island has no leader and isn't ready"
-    case progress = "any other group of hosts gets one leader"
+    case stop = "with stopsInMinority, an island isn't ready"
+    case progress = "a group of hosts that may have a leader gets exactly one"
   }
 
   let simulation: Simulation
   let rules: RingRules
   let ringKeys: [RingKey] = [RingKey("leader", prefix: "trial")]
-  let stopsInMinority: Bool
+  let settings: Settings
   var random: Xoshiro256
   var report: HandOverTrial.Report = HandOverTrial.Report()
   var isDNSDown: Bool = false
-  var allowsTwoLeaders: Bool = false
   private(set) var workers: [SimulatedWorker] = []
   private var allHosts: [SimulatedHost] = []
   private let cacheTime: Duration
 
-  package init(seed: UInt64, stopsInMinority: Bool, trace: Trace? = nil) throws {
+  package init(seed: UInt64, _ settings: Settings, trace: Trace? = nil) throws {
     var random = Xoshiro256(seed: seed ^ 0x4973_6C61_6E64)
     let conditions = NetworkConditions(latencyLimit: 10_000, lossOdds: (1, 2), &random)
     simulation = Simulation(seed: seed, conditions: conditions, checking: .limits, trace: trace)
-    (simulation.checksFalsePositives, simulation.checksLocks) = (false, false)
+    (simulation.checksFalsePositives, simulation.checksLocks) = (false, settings != .minorityWait)
     simulation.eventLogLimit = 0
     rules = try RingRules(prefix: "trial", sharing: ["leader"], majorityOf: nil)
     cacheTime = .seconds([0, 5, 30][random.index(3)])
-    (self.random, self.stopsInMinority) = (random, stopsInMinority)
+    (self.random, self.settings) = (random, settings)
   }
 
   /// Runs the trial, and throws its first violation.
@@ -55,13 +55,22 @@ package final class IslandTrial {
   @discardableResult
   func addHost(memberCount: Int) -> SimulatedHost {
     var configuration = GossipConfiguration()
-    configuration.stopsInMinority = stopsInMinority
+    configuration.stopsInMinority = settings == .stopsInMinority
+    configuration.minorityWait = settings == .minorityWait ? .seconds(20) : nil
     let host = SimulatedHost(memberCount: memberCount, configuration, in: simulation, &random)
     let worker = SimulatedWorker(node: host.nodes[memberCount - 1], in: self)
     allHosts.append(host)
     workers.append(worker)
     worker.enterRing()
     return host
+  }
+
+  /// Starts the processes of a host again, at their old addresses.
+  func reboot(_ host: SimulatedHost) {
+    host.restart()
+    let worker = SimulatedWorker(node: host.nodes[host.nodes.count - 1], in: self)
+    workers.append(worker)
+    worker.enterRing()
   }
 
   func crash(_ node: Int, _ kind: CrashKind = .host) {
@@ -89,7 +98,7 @@ package final class IslandTrial {
       node: leaders.first ?? 0,
       detail:
         "\(detail); hosts \(hosts.map(\.nodes)), leaders \(leaders), "
-        + "stopsInMinority \(stopsInMinority)"
+        + "settings \(settings)"
     )
   }
 
@@ -102,10 +111,6 @@ package final class IslandTrial {
   private func handle(_ event: EngineEvent, at node: Int) {
     workers.first { $0.node == node }?.handle(event)
     if case .lockLost = event { report.losses += 1 }
-    guard case .lockGranted = event, stopsInMinority, !allowsTwoLeaders,
-      leaders.contains(where: { $0 != node })
-    else { return }
-    simulation.violation = simulation.violation ?? violation(.exclusion, "node \(node) leads too")
   }
 }
 

@@ -7,6 +7,7 @@ final class SimulatedHost {
   /// When DNS lists the host.
   var listing: Range<Instant>
   private let simulation: Simulation
+  private let joinsLocally: Bool
   private var cache: (seeds: [Int], expiresAt: Instant) = ([], .zero)
 
   init(
@@ -16,7 +17,7 @@ final class SimulatedHost {
     _ random: inout Xoshiro256
   ) {
     self.simulation = simulation
-    let joinsLocally = random.chance(1, outOf: 3)
+    joinsLocally = random.chance(1, outOf: 3)
     listing = (simulation.now + Duration.milliseconds(random.below(10_000)))..<Instant.never
     nodes = (0..<memberCount).map { _ in
       simulation.add(
@@ -25,6 +26,19 @@ final class SimulatedHost {
         configuration: configuration
       )
     }
+    start()
+  }
+
+  /// Starts new processes, and keeps the host in DNS for good.
+  func restart() {
+    for node in nodes {
+      simulation.restart(node, generation: 1_000 + simulation.now.nanoseconds / 1_000_000)
+    }
+    (listing, cache) = (.zero..<Instant.never, ([], .zero))
+    start()
+  }
+
+  private func start() {
     for node in nodes {
       // On some hosts, the other members have only the first one as their seed.
       let isLocal = joinsLocally && node != nodes[0]

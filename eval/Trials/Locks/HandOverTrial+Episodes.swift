@@ -6,11 +6,13 @@ import GrapevineHandOver
 extension HandOverTrial {
   func runEpisode() throws(Violation) {
     guard rules.majorityOf == nil else { return try runMajorityEpisode() }
-    switch random.index(11) {
+    switch random.index(14) {
     case 0, 1: try runHarmlessFaults()
     case 2, 3: try runPlannedChange()
     case 4, 5: try runFaults(hasSplit: false)
     case 6, 7: try runFaults(hasSplit: true)
+    case 8, 9: try runChaos()
+    case 10: try deafenWorker()
     default: try runOrdinaryTrouble()
     }
   }

@@ -1,8 +1,9 @@
 import GrapevineCore
+import GrapevineHandOver
 import GrapevineSimulation
 
-// The episodes of a majority ring. They keep to its conditions: no more members than its size,
-// clock rates within 15% of each other, and wall clocks within 2 s.
+// The episodes that test leases. They keep to the conditions: clock rates within 15% of each other,
+// and for a majority ring no more members than its size, and wall clocks within 2 s.
 extension HandOverTrial {
   func runMajorityEpisode() throws(Violation) {
     guard report.episodes.isMultiple(of: 2) else { return try runChaos() }
@@ -26,6 +27,26 @@ extension HandOverTrial {
     try settle()
   }
 
+  /// Runs the operator's command, if the voters can't do without a host that has no process.
+  ///
+  /// - Returns: Whether the voters are in that state.
+  func recoverIfNeeded(hasWaited: Bool) -> Bool {
+    let nodes = members
+    let keys = nodes.map { simulation.read($0) { engine, _ in engine.ownKey } }
+    let sets = nodes.flatMap { simulation.read($0) { engine, _ in engine.roster?.sets ?? [] } }
+    let isShort = sets.contains { 2 * $0.voters.count(where: keys.contains) <= $0.voters.count }
+    let hasLease = nodes.contains { node in
+      simulation.read(node) { engine, _ in engine.leaseTerm(in: Self.scope.id) != nil }
+    }
+    guard rules.majorityOf == nil, !hasLease, isShort || sets.isEmpty, checks.hasEndedProcesses
+    else { return false }
+    if hasWaited, let node = randomElement(from: nodes) {
+      report.recoveries += 1
+      simulation.mutate(node) { $0.abandonMissingVoters(now: $1) }
+    }
+    return true
+  }
+
   /// Stops all workers in turn; each must cancel its work before its lease ends.
   func scaleDown() throws(Violation) {
     checks.expect(.split)
@@ -37,13 +58,13 @@ extension HandOverTrial {
   }
 
   /// Lets a worker send but not receive; another must still get a lock once that lease is over.
-  private func deafenWorker() throws(Violation) {
+  func deafenWorker() throws(Violation) {
     guard workers.count > 2 else { return }
     let (deaf, claimant, lock) = (workers[0].node, workers[1].node, MajorityChecks.locks[0])
     checks.expect(.minority([deaf]))
     simulation.partitionOneWay(from: members.filter { $0 != deaf }, to: [deaf])
     simulation.mutate(claimant) { $0.claimLock(lock, in: Self.scope.id, now: $1) }
-    try run(for: .seconds(8))
+    try run(for: .seconds(rules.majorityOf == nil ? 20 : 8))
     if simulation.holders(of: lock).isEmpty {
       checks.fail(.progress, claimant, "still waits for the deaf node \(deaf)")
     }
@@ -53,7 +74,7 @@ extension HandOverTrial {
   }
 
   /// Mixes all faults, while the workers also compete for some locks directly.
-  private func runChaos() throws(Violation) {
+  func runChaos() throws(Violation) {
     checks.expect(.split)
     let (pace, churn) = ([4, 15, 40][random.index(3)], [0, 2, 5][random.index(3)])
     let tenure = [3, 30, 300][random.index(3)]
@@ -96,6 +117,9 @@ extension HandOverTrial {
   private func replaceWorker() {
     let candidates = workers.filter { $0.isInRing && isRunning($0.node) && !$0.isLeaving }
     guard let worker = randomElement(from: candidates) else { return }
+    // If most seeds were new, the next process would take the cluster for a cold one.
+    let hasNewSeed = members.contains { simulation.read($0) { engine, _ in engine.roster == nil } }
+    guard rules.majorityOf != nil || !hasNewSeed else { return }
     switch random.index(3) {
     case 0:
       worker.changeRole { try $0.beginLeaving(now: $1) }

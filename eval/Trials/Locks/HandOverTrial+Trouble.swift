@@ -18,11 +18,11 @@ extension HandOverTrial {
     randomElement(from: workers.filter { $0.lockCount > 0 })
   }
 
-  /// Cuts off fewer than half of the nodes, for less than `minorityWait`.
+  /// Cuts off fewer nodes than half of the voters.
   private func cutOffMinority() throws(Violation) {
     var nodes = members
     random.shuffle(&nodes)
-    let limit = ((rules.majorityOf ?? nodes.count) - 1) / 2
+    let limit = ((rules.majorityOf ?? checks.voterCount) - 1) / 2
     guard limit > 0 else { return }
     nodes = Array(nodes.prefix(1 + random.index(limit)))
     checks.expect(.minority(nodes))
@@ -63,7 +63,7 @@ extension HandOverTrial {
     worker.isBlocked = false
   }
 
-  /// Splits the cluster until both sides hold the keys, and sometimes until they forget each other.
+  /// Splits the cluster for long, sometimes until the sides forget each other.
   private func splitForLong() throws(Violation) {
     var nodes = members
     random.shuffle(&nodes)
@@ -71,7 +71,6 @@ extension HandOverTrial {
     simulation.isolate(Array(nodes.prefix(1 + random.index(nodes.count - 1))))
     report.splits += 1
     try run(for: randomDuration(50_000...75_000))
-    checks.expect(.heal)
     simulation.healAll()
   }
 }

@@ -15,6 +15,8 @@ package final class HandOverTrial {
     package var losses = 0
     package var overruns = 0
     package var splits = 0
+    /// How often the operator had to give up missing voters.
+    package var recoveries: Int = 0
     /// The longest time that a key had no holder while all nodes agreed on the members.
     package var longestGap = Duration.zero
     package var fingerprint: UInt64 = 0
@@ -32,7 +34,7 @@ package final class HandOverTrial {
   let sharesEvenly: Bool
   var random: Xoshiro256
   var report = Report()
-  /// The processes that serve keys, or will once they know the cluster.
+  /// The processes that serve keys, or are about to.
   private(set) var workers: [SimulatedWorker] = []
   /// The nodes that are not in the ring.
   private(set) var outsiders: [Int] = []
@@ -86,7 +88,7 @@ package final class HandOverTrial {
     hasSlowWork = random.chance(1, outOf: 2)
     var loadRandom = Xoshiro256(seed: seed ^ 0x4C6F_6164_00)
     writerRandom = loadRandom.chance(1, outOf: 4) ? loadRandom : nil
-    self.episodeCount = episodeCount ?? (usesMajority ? 2 : 5)
+    self.episodeCount = episodeCount ?? (usesMajority ? 2 : 4)
     self.random = random
   }
 
@@ -108,7 +110,7 @@ package final class HandOverTrial {
       report.episodes += 1
     }
     if rules.loadsKeys { try runBadStorage() }
-    if rules.majorityOf != nil { try scaleDown() }
+    try scaleDown()
     report.fingerprint = simulation.completeFingerprint()
     return report
   }
@@ -120,7 +122,7 @@ package final class HandOverTrial {
       try write(until: tickEnd)
       try simulation.run(until: tickEnd)
       admitJoiningWorkers()
-      checks.checkProgressAndFencing()
+      checks.checkProgress()
       if let violation = simulation.violation { throw violation }
     }
   }
@@ -171,7 +173,7 @@ extension HandOverTrial {
   func restart(_ node: Int) {
     let previous = simulation.read(node) { engine, _ in engine.localID.generation }
     simulation.restart(node, generation: max(generation, previous + 1))
-    join(node)
+    startJoining(node)
     if !outsiders.contains(node) { startWorker(at: node) }
   }
 
@@ -183,7 +185,7 @@ extension HandOverTrial {
   }
 
   private var generation: UInt64 {
-    let skew = rules.majorityOf == nil ? 0 : random.below(1_000)
+    let skew = random.below(rules.majorityOf == nil ? 60_000 : 1_000)
     return 1_000 + skew + simulation.now.nanoseconds / 1_000_000
   }
 
@@ -196,8 +198,15 @@ extension HandOverTrial {
       generation: generation,
       configuration: configuration
     )
-    join(node)
+    startJoining(node)
     return node
+  }
+
+  /// Gives a new process the members as its seeds.
+  private func startJoining(_ node: Int) {
+    guard rules.majorityOf == nil else { return join(node) }
+    let seeds = members.filter { $0 != node }.map { "\(simulation.endpoint(of: $0))" }
+    simulation.start(node, seeds: seeds)
   }
 
   func join(_ node: Int) {
@@ -215,25 +224,9 @@ extension HandOverTrial {
     return worker
   }
 
-  /// Returns whether a node knows enough of the cluster to enter the ring.
-  ///
-  /// If a node entered the ring earlier, that would amount to a partition. Only an episode may
-  /// cause a partition. A majority ring needs no such care.
-  private func knowsCluster(_ node: Int) -> Bool {
-    guard rules.majorityOf == nil else { return true }
-    let knownCount = members.count { member in
-      let key = simulation.read(member) { engine, _ in engine.ownKey }
-      return simulation.read(node) { engine, _ in engine.status(of: key) != nil }
-    }
-    return simulation.hasPartition ? knownCount > 1 : knownCount == members.count
-  }
-
-  /// Lets new workers enter the ring once they know the cluster, as `waitForSize` does.
   private func admitJoiningWorkers() {
     joiningWorkers.removeAll { worker in
-      guard simulation.state(of: worker.node) == .running, knowsCluster(worker.node) else {
-        return false
-      }
+      guard simulation.state(of: worker.node) == .running else { return false }
       worker.changeRole { try $0.participate(weight: 100, now: $1) }
       worker.enterRing()
       return true

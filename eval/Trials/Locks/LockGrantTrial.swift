@@ -11,7 +11,8 @@ package struct LockGrantTrial {
     package var seed: UInt64
     /// Whether partitions occur.
     ///
-    /// If they do, a lock with two holders is counted but doesn't fail the trial.
+    /// If they do, the nodes set `minorityWait`, and a lock with two
+    /// holders is counted but doesn't fail the trial.
     package var hasSplits: Bool
     /// Whether all nodes claim locks at random, regardless of ownership.
     package var isContended: Bool
@@ -79,8 +80,10 @@ package struct LockGrantTrial {
   package mutating func run() throws(Violation) -> Report {
     let count = 2 + random.index(Self.nodeLimit - 1)
     hasSeenMajority = [Bool](repeating: false, count: count)
+    var configuration = GossipConfiguration()
+    if options.hasSplits { configuration.minorityWait = .seconds(3) }
     for node in 0..<count {
-      simulation.add(name: "node-\(node)", generation: 1_000)
+      simulation.add(name: "node-\(node)", generation: 1_000, configuration: configuration)
       if node > 0 { simulation.join(node, to: random.index(node)) }
     }
     let end = simulation.now + options.duration

@@ -2,7 +2,7 @@ import GrapevineCore
 import GrapevineHandOver
 import GrapevineSimulation
 
-/// Checks each grant in a majority ring against the leases and lost locks of all other processes.
+/// Checks each grant against the leases and lost locks of all other processes.
 ///
 /// Even a bug rarely produces two holders, so these checks also fail if a second holder was merely
 /// possible.

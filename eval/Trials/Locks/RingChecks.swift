@@ -21,29 +21,12 @@ final class RingChecks {
     case shortPause
     /// A replaced holder returns, which must not disturb its successor.
     case `return`(Int)
-    /// Two sides with their own holders meet, and one leader must stay.
-    case heal
-
-    var allowsTwoHolders: Bool {
-      switch self {
-      case .split, .minority, .heal: true
-      case .nothing, .plan, .faults, .shortPause, .return: false
-      }
-    }
-  }
-
-  private struct Grant {
-    let epoch: LockEpoch
-    /// The processes that know of the grant: the holder, and the members that agreed to it.
-    var witnesses: [Int]
   }
 
   /// How long a key may lack a holder while all nodes agree on the members.
   static let gapLimit = Duration.seconds(3)
   /// Replaces `gapLimit` while a ring member is in its `lockGrace` period or requests no keys.
   static let longGapLimit = Duration.seconds(10)
-  /// How long a holder may keep an outdated epoch after all nodes agree on the members.
-  static let fencingLimit = Duration.seconds(2)
   /// The time allowed from the end of all faults until keys stop moving.
   static let settlingLimit = Duration.seconds(90)
   /// A ring that hasn't changed for this long has no pending timers.
@@ -51,7 +34,7 @@ final class RingChecks {
 
   private unowned let trial: HandOverTrial
   private(set) var expectation = Expectation.faults
-  private var grants: [LockID: [Grant]] = [:]
+  private var grants: [LockID: (epoch: LockEpoch, holder: Int)] = [:]
   private var gapBeganAt: [LockID: Instant] = [:]
   /// The nodes that were paused for longer than some member's `suspicionGrace` allows.
   private var pausedTooLong: Set<Int> = []
@@ -70,25 +53,32 @@ final class RingChecks {
   var hasSlowLinks: Bool = false
   /// Whether the workers are stopping for good, so that keys end without a holder.
   var isScalingDown: Bool = false
-  private var majority: MajorityChecks?
+  private var leases: MajorityChecks = MajorityChecks()
+  /// The size of the smallest set of voters at the start of this episode.
+  private(set) var voterCount: Int = 0
+  /// Since when no lease is possible without the operator.
+  private var blockedSince: Instant = .never
+  private(set) var hasEndedProcesses: Bool = false
 
-  init(_ trial: HandOverTrial) {
-    self.trial = trial
-    if trial.rules.majorityOf != nil { majority = MajorityChecks() }
-  }
+  init(_ trial: HandOverTrial) { self.trial = trial }
 
   private var simulation: Simulation { trial.simulation }
 
   /// The longest pause that every member's `suspicionGrace` allows.
   var harmlessPause: Duration {
     let graces = trial.members.map { simulation.configuration(of: $0).suspicionGrace }
-    // A lease doesn't grow with the setting.
-    let grace = majority == nil ? graces.min() ?? 2 : 2
+    // The lease of a majority ring doesn't grow with the setting.
+    let grace = trial.rules.majorityOf == nil ? graces.min() ?? 2 : 2
     return GossipConfiguration().interval * (3 * grace + 2) / 4 - .milliseconds(1)
   }
 
   var isSettled: Bool {
-    guard let stableSince, gapBeganAt.isEmpty else { return false }
+    let hasOneSet = trial.workers.allSatisfy { worker in
+      !worker.isInRing
+        || simulation.read(worker.node) { engine, _ in engine.roster?.sets.count } == 1
+    }
+    guard let stableSince, gapBeganAt.isEmpty, hasOneSet || trial.rules.majorityOf != nil
+    else { return false }
     return simulation.now >= max(stableSince, changedAt) + Self.quietTime
   }
 
@@ -105,6 +95,10 @@ final class RingChecks {
     simulation.trace?.logFault(at: simulation.now, nil, "the ring expects \(expectation)")
     (moveCount, pausedTooLong, declaredDown) = (0, [], [])
     survivors = Dictionary(uniqueKeysWithValues: trial.members.map { ($0, true) })
+    let sets = trial.members.flatMap {
+      simulation.read($0) { engine, _ in engine.roster?.sets ?? [] }
+    }
+    voterCount = sets.map(\.voters.count).min() ?? 0
     recordChange()
   }
 
@@ -118,13 +112,9 @@ final class RingChecks {
   }
 
   func recordProcessEnd(at node: Int) {
-    majority?.recordProcessEnd(at: node)
+    leases.recordProcessEnd(at: node)
     survivors[node]? = false
-    for key in trial.ringKeys {
-      for index in (grants[key.lock] ?? []).indices {
-        grants[key.lock]?[index].witnesses.removeAll { $0 == node }
-      }
-    }
+    hasEndedProcesses = true
   }
 }
 
@@ -132,7 +122,7 @@ final class RingChecks {
 
 extension RingChecks {
   func handle(_ event: EngineEvent, at node: Int) {
-    if let detail = majority?.handle(event, at: node, in: trial) { fail(.exclusion, node, detail) }
+    if let detail = leases.handle(event, at: node, in: trial) { fail(.exclusion, node, detail) }
     switch event {
     case .member(.down(let id)): declaredDown.insert(id)
     case .lockGranted(let id, let epoch): handleGrant(id, epoch, to: node)
@@ -146,36 +136,32 @@ extension RingChecks {
   }
 
   private func mayLose(_ id: LockID, _ loss: LockLoss, at node: Int) -> Bool {
+    guard loss != .contested else { return false }
     // Two members tolerate no fault.
-    if trial.rules.majorityOf == 2, loss == .leaseExpired, expectation != .nothing { return true }
+    if trial.rules.majorityOf == 2, expectation != .nothing { return true }
+    let faultCount = pausedTooLong.count + survivors.count { !$0.value }
+    let mayLackVoters = trial.rules.majorityOf == nil && 2 * faultCount >= voterCount
     return switch expectation {
     case .minority(let nodes): nodes.contains(node)
     case .return(let former): node == former
-    case .split, .heal: majority == nil || loss != .contested
-    case .nothing, .plan, .faults, .shortPause:
-      pausedTooLong.contains(node) || grants[id]?.last?.witnesses.first != node
+    case .split: true
+    case .faults, .shortPause: pausedTooLong.contains(node) || mayLackVoters
+    case .nothing, .plan: pausedTooLong.contains(node)
     }
   }
 
   private func handleGrant(_ id: LockID, _ epoch: LockEpoch, to node: Int) {
-    if grants[id]?.contains(where: { $0.epoch == epoch }) == true {
-      fail(.fencing, node, "got \(name(of: id)) with the epoch of an earlier grant, \(epoch)")
+    if let holder = simulation.holders(of: id).first(where: { $0 != node }) {
+      fail(.exclusion, node, "got \(name(of: id)) while node \(holder) holds it")
     }
-    if expectation == .heal, trial.isElection, majority == nil {
-      fail(.stability, node, "got \(name(of: id)) anew when the sides met")
+    if let last = grants[id], last.epoch >= epoch {
+      fail(
+        .fencing,
+        node,
+        "got \(name(of: id)) with epoch \(epoch) after node \(last.holder) had \(last.epoch)"
+      )
     }
-    if majority != nil || !expectation.allowsTwoHolders {
-      if let holder = simulation.holders(of: id).first(where: { $0 != node }) {
-        fail(.exclusion, node, "got \(name(of: id)) while node \(holder) holds it")
-      }
-      if let last = grants[id]?.last, last.epoch >= epoch {
-        fail(.fencing, node, "got \(name(of: id)) with epoch \(epoch) after \(last.epoch)")
-      }
-    }
-    let others = trial.members.filter { member in
-      member != node && simulation.read(member) { engine, _ in engine.knownEpoch(of: id) == epoch }
-    }
-    grants[id, default: []].append(Grant(epoch: epoch, witnesses: [node] + others))
+    grants[id] = (epoch, node)
   }
 
   func workStarted(on lock: LockID, by worker: SimulatedWorker) {
@@ -230,18 +216,24 @@ extension RingChecks {
   }
 }
 
-// MARK: Progress and fencing: at each tick
+// MARK: Progress: at each tick
 
 extension RingChecks {
-  func checkProgressAndFencing() {
+  func checkProgress() {
     let now = simulation.now
     guard !isScalingDown, isStable else { return (self.stableSince, gapBeganAt) = (nil, [:]) }
-    let stableSince = self.stableSince ?? now
-    self.stableSince = stableSince
+    let hasWaited = now >= blockedSince + Self.longGapLimit
+    let isBlocked = trial.recoverIfNeeded(hasWaited: hasWaited)
+    blockedSince = isBlocked && !hasWaited ? min(blockedSince, now) : .never
+    guard !isBlocked else { return (stableSince, gapBeganAt) = (nil, [:]) }
+    stableSince = stableSince ?? now
     let ring = trial.workers.filter(\.isInRing)
     let mayBeSlow = ring.contains { worker in
       worker.isIdle
-        || !simulation.read(worker.node) { $0.canAcquireLocks(in: HandOverTrial.scope.id, now: $1) }
+        || simulation.read(worker.node) { engine, now in
+          let ring = HandOverTrial.scope.id
+          return !engine.canAcquireLocks(in: ring, now: now) || engine.leaseTerm(in: ring) == nil
+        }
     }
     if mayBeSlow { allowsLongGapsUntil = now + Self.longGapLimit }
 
@@ -253,10 +245,7 @@ extension RingChecks {
       for work in worker.work {
         let lock = work.ticket.lock
         if isServing { busyCounts[lock, default: 0] += 1 }
-        if isStopping(work) { held.insert(lock) }
-        guard work.hasLock else { continue }
-        held.insert(lock)
-        if now >= stableSince + Self.fencingLimit { checkEpoch(work.epoch, of: lock, worker.node) }
+        if isStopping(work) || work.hasLock { held.insert(lock) }
       }
     }
     for key in trial.ringKeys {
@@ -304,22 +293,10 @@ extension RingChecks {
     let gap = Duration(simulation.now.since(beganAt))
     trial.report.longestGap = max(trial.report.longestGap, gap)
     var limit = simulation.now < allowsLongGapsUntil ? Self.longGapLimit : Self.gapLimit
-    // The survivors can't tell the death of most hosts from a partition.
-    if majority == nil, 2 * survivors.count(where: \.value) < survivors.count {
-      limit += GossipConfiguration().minorityWait
-    }
+    // A raised `suspicionGrace` lengthens the lease that a claim has to outwait.
+    let grace = simulation.nodeIndices.map { simulation.configuration(of: $0).suspicionGrace }.max()
+    if trial.rules.majorityOf == nil { limit += .milliseconds(450) * ((grace ?? 2) - 2) }
     if gap > limit { fail(.progress, 0, "\(key.name) has had no holder for \(limit)") }
-  }
-
-  /// Checks that a holder's epoch is the highest that any live process knows of.
-  ///
-  /// A higher epoch doesn't count if it has no live witness, because the holder can't learn of that
-  /// epoch.
-  private func checkEpoch(_ epoch: LockEpoch, of lock: LockID, _ node: Int) {
-    guard simulation.read(node, { engine, _ in engine.lockEpoch(of: lock) }) == epoch,
-      let higher = grants[lock]?.last(where: { $0.epoch > epoch && !$0.witnesses.isEmpty })
-    else { return }
-    fail(.fencing, node, "holds \(name(of: lock)) with epoch \(epoch), below \(higher.epoch)")
   }
 }
 
@@ -327,9 +304,9 @@ extension RingChecks {
 
 extension RingChecks {
   enum Guarantee: String {
-    case exclusion = "with a majority or without a split, a key has one holder at most"
-    case fencing = "soon after faults end, each holder has the highest epoch of its key"
-    case stability = "a healthy holder keeps its lock unless the key is to move or was taken"
+    case exclusion = "a key has one holder at most"
+    case fencing = "each grant of a key has a higher epoch"
+    case stability = "a healthy holder keeps its lock unless the key is to move"
     case progress = "a key that a healthy member asks for soon has a holder"
     case economy = "a planned change moves few keys, and piles none on one member"
   }

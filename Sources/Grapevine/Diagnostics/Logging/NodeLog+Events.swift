@@ -121,41 +121,8 @@ extension NodeLog {
       let fields: KeyValuePairs = ["member": "\(id)", "by": detection.name]
       append(detection == .history ? .info : .warning, "member is down", fields)
     case .founded: append(.info, "founded a cluster", [:])
-    case .minority(let change): collect(change)
-    case .majority(let status) where status.state == .reached:
-      append(.info, "reached a majority", ["ring": status.ring])
-    case .majority(let status):
-      begin(
-        .init(.majority, status.ring),
-        .detail(detail),
-        .warning,
-        "no majority: this node can't hold the ring's locks",
-        [
-          "ring": status.ring, "votes": "\(status.voteCount)", "needed": "\(status.quorum)",
-          "fix": status.voteCount < status.quorum
-            ? "start more of the ring's members, or restore the network between them"
-            : "these votes have expired: find out why the process was paused",
-        ]
-      )
-    case .majorityMistake(let mistake, let status):
-      begin(
-        .init(.voters, status.ring, variant: "\(mistake)"),
-        .detail(detail),
-        .warning,
-        "a key may get two holders in a partition",
-        [
-          "ring": status.ring, "majorityOf": "\(status.size)", "reason": "\(mistake)",
-          "fix": mistake.fix,
-        ]
-      )
-    case .crowdedZone(let zone, let status):
-      begin(
-        .init(.spread, status.ring),
-        .detail(detail),
-        .warning,
-        "a majority depends on one zone",
-        ["ring": status.ring, "majorityOf": "\(status.size)", "zone": zone.name, "fix": zone.fix]
-      )
+    case .minority, .regainedContact, .pair, .majority, .majorityMistake, .crowdedZone:
+      collectMajority(detail)
     case .behind(let stall):
       begin(
         .init(.behind, stall.member.name),
@@ -179,22 +146,14 @@ extension NodeLog {
     }
   }
 
-  private func collect(_ change: MinorityWait.Change) {
-    switch change {
-    case .began(let answers, let members):
+  private func collectMajority(_ detail: Detail) {
+    switch detail {
+    case .minority(let answers, let members):
       begin(
         .init(.minority),
-        .detail(.minority(change)),
+        .detail(detail),
         .warning,
-        "most members don't answer: this node takes no locks until they do or the wait ends",
-        ["answers": "\(answers)", "members": "\(members)", "setting": "gossip.minorityWait"]
-      )
-    case .stopped(let answers, let members):
-      begin(
-        .init(.minority),
-        .detail(.minority(change)),
-        .warning,
-        "most members don't answer: this node holds no locks until they do",
+        "most members don't answer: this node isn't ready until they do",
         [
           "answers": "\(answers)", "members": "\(members)",
           "fix":
@@ -202,16 +161,71 @@ extension NodeLog {
         ]
       )
     case .regainedContact: append(.info, "enough members answer again", [:])
-    case .timedOut:
-      begin(
-        .init(.minority),
-        .detail(.minority(change)),
+    case .pair(let first):
+      append(
         .warning,
-        "most members still don't answer: this node takes locks without them",
+        "there are only two voters: all locks stop if the host of the first one dies",
         [
-          "risk": "if they still run, this node is not the only leader or holder",
-          "fix": "restore the network or those members, or restart this node if they are gone",
+          "first": first,
+          "fix": "add a third node, or set gossip.minorityWait to allow two holders in a partition",
         ]
+      )
+    case .majority(let status) where status.state == .reached:
+      append(.info, "reached a majority", ["ring": status.ring])
+    case .majority(let status): collectMissing(status)
+    case .majorityMistake(let mistake, let status):
+      begin(
+        .init(.voters, status.ring, variant: "\(mistake)"),
+        .detail(detail),
+        .warning,
+        "a key may get two holders in a partition",
+        [
+          "ring": status.ring, "majorityOf": "\(status.voterCount)", "reason": "\(mistake)",
+          "fix": mistake.fix,
+        ]
+      )
+    case .crowdedZone(let zone, let status):
+      begin(
+        .init(.spread, status.ring),
+        .detail(detail),
+        .warning,
+        "a majority depends on one zone",
+        [
+          "ring": status.ring, "majorityOf": "\(status.voterCount)", "zone": zone.name,
+          "fix": zone.fix,
+        ]
+      )
+    default: break
+    }
+  }
+
+  private func collectMissing(_ status: MajorityStatus) {
+    let (event, obstacle) = (EngineEvent.detail(.majority(status)), status.obstacle)
+    guard status.state == .missing else { return }
+    let fix =
+      obstacle?.fix
+      ?? (status.voteCount < status.quorum
+        ? "start more of the ring's members, or restore the network between them"
+        : "these votes have expired: find out why the process was paused")
+    let (votes, needed) = ("\(status.voteCount)", "\(status.quorum)")
+    let fields: KeyValuePairs<String, String> =
+      obstacle.map { ["ring": status.ring, "reason": $0.reason, "fix": fix] }
+      ?? ["ring": status.ring, "votes": votes, "needed": needed, "fix": fix]
+    if status.goesOn {
+      begin(
+        .init(.minority, status.ring, variant: obstacle?.reason ?? ""),
+        event,
+        .warning,
+        "most voters still don't answer: this node may not be the only leader or holder",
+        fields
+      )
+    } else {
+      begin(
+        .init(.majority, status.ring, variant: obstacle?.reason ?? ""),
+        event,
+        .warning,
+        "no majority: this node can't hold the ring's locks",
+        fields
       )
     }
   }

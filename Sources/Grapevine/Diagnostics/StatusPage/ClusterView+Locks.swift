@@ -43,16 +43,20 @@ extension ClusterView {
       json.add("ring", status.ring)
       json.add("election", Node.election(ofRing: status.ring))
       json.add("state", status.state.rawValue)
-      json.add("majorityOf", status.size)
+      json.add("majorityOf", status.majorityOf)
       json.add("votes", status.voteCount)
       json.add("needed", status.quorum)
+      json.add("voters", status.voterCount)
       json.add("mistakes", each: status.mistakes) { json, mistake in
         json.add("reason", mistake.description)
         json.add("fix", mistake.fix)
       }
-      json.add("warnings", each: status.crowdedZone.map { [$0] } ?? []) { json, zone in
-        json.add("reason", zone.reason)
-        json.add("fix", zone.fix)
+      let warnings = [
+        status.crowdedZone.map { ($0.reason, $0.fix) }, status.obstacle.map { ($0.reason, $0.fix) },
+      ]
+      json.add("warnings", each: warnings.compactMap(\.self)) { json, warning in
+        json.add("reason", warning.0)
+        json.add("fix", warning.1)
       }
     }
   }

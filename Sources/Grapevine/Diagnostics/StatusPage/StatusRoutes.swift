@@ -23,7 +23,7 @@ struct StatusRoutes: Sendable {
         ? .text("live\n") : .text("not live: the node has stopped for good\n", .unavailable)
     case "/ready":
       return notReadyReason(node).map { .text("not ready: \($0)\n", .unavailable) }
-        ?? .text("ready\n")
+        ?? .text("ready\(leaseRemark(node))\n")
     case "/metrics":
       let metrics = try request.flag("peers") ?? true ? node.metrics : node.metrics.withoutPeers
       var page = PrometheusPage([:])
@@ -80,17 +80,21 @@ struct StatusRoutes: Sendable {
     guard workStartsBy.withLock({ $0 }) <= MonotonicClock.now() else {
       return "the program's work is starting"
     }
-    if let ring = node.runtime.inspectEngine({ $0.firstRingWithoutVote(now: $1) }) {
-      return "the node doesn't vote in “\(ring)” yet"
+    if let ring = node.runtime.inspectEngine({ $0.firstStartingRing(now: $1) }) {
+      let lack = ring.majorityOf == nil ? "has no lease" : "doesn't vote"
+      return "the node \(lack) in “\(ring.ring)” yet\(leaseRemark(node))"
     }
     let services = node.services.withLock { Array($0) }
-    if !services.isEmpty, node.runtime.inspectEngine({ $0.waitsInMinority(now: $1) }) {
-      return "most members don't answer"
-    }
     if let ring = services.first(where: { !$0.canServe }) {
-      return "no shard of “\(ring.prefix)” is loaded"
+      return "no shard of “\(ring.prefix)” is loaded\(leaseRemark(node))"
     }
     return isReady?(node) ?? true ? nil : "the program's condition doesn't hold"
+  }
+
+  /// Returns why the node has no lease, after a semicolon; empty if nothing is wrong.
+  private func leaseRemark(_ node: Node) -> String {
+    let statuses = node.runtime.inspectEngine { $0.majorities(now: $1) }
+    return statuses.compactMap(\.obstacle).first.map { "; no majority: \($0.reason)" } ?? ""
   }
 
   private func statusResponse(_ node: Node) -> HTTPResponse {

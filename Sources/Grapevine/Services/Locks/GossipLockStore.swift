@@ -1,6 +1,6 @@
 import GrapevineCore
 
-/// The default lock store, which grants a lock once the live members have agreed.
+/// The default lock store, which grants a lock through the engine's leases.
 final class GossipLockStore: RetryingLockStore {
   private let prefix: String
   private let ring: RingID

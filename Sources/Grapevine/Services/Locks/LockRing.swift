@@ -233,8 +233,8 @@ extension LockRing {
     // The first announcement needs the members, to find this node's place in their line.
     let members = snapshot()
     driver.update { $0.update(members, now: $1) }
-    // A lease comes only after joining.
-    if driver.read({ $0.view.rules.majorityOf == nil }) { updateReadiness() }
+    // A majority ring's lease comes only after joining.
+    if terms.majorityOf == nil { updateReadiness() }
     let first = driver.read { $0.firstAnnouncement() }
     do {
       try Self.publish(runtime, peerPublisher) { (engine, now) throws(StateError) in

@@ -1,8 +1,8 @@
 /// A backend that grants each lock to one node at a time.
 ///
 /// A ``LockRing`` decides which node should hold a key, and its store enforces mutual exclusion.
-/// The default store asks the live members, and keeps locks only in their memory. For locks that
-/// stay exclusive during a network partition, use `EtcdLockStore` from the trait `Etcd`, or build a
+/// The default store needs most of the cluster's voters, and keeps locks only in memory. To keep
+/// them on disks, use `EtcdLockStore` from the trait `Etcd`, or build a
 /// store on another service that grants locks with fencing numbers.
 ///
 /// A store needs ``acquire(_:onLoss:)`` and ``release(_:epoch:)``. The other requirements have

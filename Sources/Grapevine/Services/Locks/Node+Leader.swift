@@ -5,8 +5,8 @@ import GrapevineHandOver
 extension Node {
   /// Joins the election `name` as a candidate, and runs `body` whenever this node is the leader.
   ///
-  /// **During a network partition each side can have its own leader**, unless you pass
-  /// `majorityOf` or keep the lock in etcd. In any case, pass the lock's ``OwnershipLock/epoch``
+  /// There is one leader at most, also during a network partition. But a leader can be paused
+  /// in the middle of its work. So pass the lock's ``OwnershipLock/epoch``
   /// with each write, and make the destination reject epochs lower than the highest it has seen.
   ///
   /// ```swift
@@ -24,9 +24,9 @@ extension Node {
   ///   - name: The election's name. Each election counts as one of the ``lockRingLimit`` rings.
   ///   - majorityOf: The most candidates that ever run at once, from 1 to 64, and the same on all
   ///     of them. A node then leads only while it reaches more than half that number. It can't be
-  ///     combined with `store`. Pass nil for an election without a majority.
+  ///     combined with `store`. Pass nil to let the cluster choose voters.
   ///   - drain: The maximum time that the next leader waits for a cancelled `body`.
-  ///   - store: The store that grants the lock, or nil to ask the live members. All candidates must
+  ///   - store: The store that grants the lock, or nil for the default one. All candidates must
   ///     use the same kind of store.
   ///   - body: The leader's work.
   /// - Throws: Any error from `body` or etcd, or `CancellationError`. Also ``NodeError`` with

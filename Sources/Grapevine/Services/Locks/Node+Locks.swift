@@ -16,21 +16,13 @@ extension Node {
   /// For roles, weights, even shares and a drain period, use
   /// ``withLocks(prefix:majorityOf:placement:evenly:drain:sharder:store:_:)``.
   ///
-  /// **Guarantees of the default store.** The node asks every live member, whether in the ring or
-  /// not. The node gets the lock once every possible holder has replied that it doesn't hold the
-  /// lock. So without a network partition, no two running nodes hold the same lock.
-  ///
-  /// Each lock has a higher fencing epoch than all earlier locks of its key. This can fail only if
-  /// a clock was set back and no live member remembers the earlier locks.
-  ///
-  /// **Exceptions.** Without `majorityOf`, two nodes can hold the same lock across a partition, or
-  /// before two clusters have found each other. So call ``waitForSize(_:timeout:)`` first, and make
-  /// the guarded resource reject lower epochs. When the two holders find each other, the holder
-  /// with the lower epoch loses the lock.
+  /// **Guarantees of the default store.** A key has one holder at most, and each of its locks has a
+  /// higher fencing epoch than the last. The guide on locks has the few conditions. A node holds
+  /// locks only while it reaches most of the cluster's voters, unless it sets
+  /// ``/GrapevineCore/GossipConfiguration/minorityWait``.
   ///
   /// A node gets no locks for ``/GrapevineCore/GossipConfiguration/lockGrace`` after it starts,
-  /// finds its first peer, or loses its locks because of a pause. After losing most members to
-  /// silence, it gets none for up to ``/GrapevineCore/GossipConfiguration/minorityWait``.
+  /// finds its first peer, or loses its locks because of a pause.
   ///
   /// ```swift
   /// try await node.withLocks(prefix: "shards") { ring in
@@ -42,12 +34,12 @@ extension Node {
   /// - Parameters:
   ///   - prefix: The ring's name, the same on all members.
   ///   - majorityOf: The most members that are ever in the ring at once, from 1 to 64, and the same
-  ///     on all of them. A node then holds locks only while it reaches more than half that number,
-  ///     so a key has one holder even during a partition. It can't be combined with `store`.
-  ///     Pass nil for locks without a majority.
+  ///     on all of them. A node then holds locks only while it reaches more than half that number.
+  ///     It can't be combined with `store`.
+  ///     Pass nil to let the cluster choose voters.
   ///   - sharder: Computes the owner of each key, the same on all members; nil for a
   ///     ``/GrapevineSharding/HashRing`` with 256 tokens per member.
-  ///   - store: The store that grants the locks, or nil to ask the live members as described above.
+  ///   - store: The store that grants the locks, or nil for the default one.
   ///     All members must use the same kind of store.
   ///   - body: Uses the ring.
   /// - Returns: The result of `body`.
@@ -89,9 +81,9 @@ extension Node {
   /// - Parameters:
   ///   - prefix: The ring's name, the same on all members.
   ///   - majorityOf: The most members that are ever in the ring at once, from 1 to 64, and the same
-  ///     on all of them. A node then holds locks only while it reaches more than half that number,
-  ///     so a key has one holder even during a partition. It can't be combined with `store`.
-  ///     Pass nil for locks without a majority.
+  ///     on all of them. A node then holds locks only while it reaches more than half that number.
+  ///     It can't be combined with `store`.
+  ///     Pass nil to let the cluster choose voters.
   ///   - placement: A sharder returned by ``attach(_:)``. It applies once all members of the ring
   ///     have the same algorithm and the same `keys`.
   ///   - keys: Keys to distribute evenly. Each member gets its fair share, rounded up or down, with
@@ -100,7 +92,7 @@ extension Node {
   ///   - drain: The maximum time that cancelled work may take before its key is handed over.
   ///   - sharder: Places the keys until `placement` applies. If some members have no placement,
   ///     pass the same sharder as they do.
-  ///   - store: The store that grants the locks, or nil to ask the live members. All members must
+  ///   - store: The store that grants the locks, or nil for the default one. All members must
   ///     use the same kind of store.
   ///   - body: Uses the ring.
   /// - Returns: The result of `body`.

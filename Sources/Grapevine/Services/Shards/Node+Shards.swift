@@ -17,10 +17,10 @@ extension Node {
   /// - Parameters:
   ///   - question: The question, which counts as one of the ``lockRingLimit`` rings.
   ///   - handling: A limit on concurrent requests, or an order for the requests of one key.
-  ///   - majorityOf: The most members that ever serve the question at once, or nil for locks
-  ///     without a majority. It can't be combined with `store`.
+  ///   - majorityOf: The most members that ever serve the question at once, or nil to let the
+  ///     cluster choose voters. It can't be combined with `store`.
   ///   - drain: The maximum time that a move waits for a shard's requests and for `unload`.
-  ///   - store: The store that grants the locks, or nil to ask the live members.
+  ///   - store: The store that grants the locks, or nil for the default one.
   ///   - load: Returns the state of a shard that has arrived. The lock's key is the shard's name,
   ///     and its epoch is for fencing. If `load` throws, the shard goes to another server, and
   ///     this node tries again later.

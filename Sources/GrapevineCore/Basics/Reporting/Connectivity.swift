@@ -14,5 +14,6 @@ package enum SearchObstacle: String, Sendable {
   case blockedPeer = "a member that this node has met is in a minority, or is refused by a seed"
   case untried = "not all seeds have answered or failed yet"
   case unresolved = "the name of a seed doesn't resolve"
+  case silent = "most seeds don't answer"
   case unlisted = "no seed is in a cluster, and this node's own address is not among the seeds"
 }

@@ -12,7 +12,11 @@ package enum Detail: Sendable, Hashable {
   // The remaining cases are emitted even if details are not enabled.
   /// This node's seeds have shown no cluster, so it has started one.
   case founded
-  case minority(MinorityWait.Change)
+  /// A node with `stopsInMinority` has lost most members, or has enough of them again.
+  case minority(answers: Int, members: Int)
+  case regainedContact
+  /// The roster has only two voters.
+  case pair(firstVoter: String)
   /// This node has reached or lost the majority of a ring.
   case majority(MajorityStatus)
   case majorityMistake(MajorityStatus.Mistake, MajorityStatus)

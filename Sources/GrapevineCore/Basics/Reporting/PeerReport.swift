@@ -96,6 +96,6 @@ package struct EngineReport: Sendable {
 package struct LockReport: Sendable {
   package var heldCount: Int
   package var majorities: [MajorityStatus]
-  /// Whether the node takes no locks without a lease, because most members don't answer it.
+  /// Whether the node takes no default locks, because it has no lease.
   package var isInMinority: Bool
 }

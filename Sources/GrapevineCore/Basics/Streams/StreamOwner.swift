@@ -16,6 +16,8 @@ enum StreamOwner: Sendable, Hashable {
   case liveness
   /// The failure detector checks whether a member's process has ended.
   case exitCheck
+  /// This node checks whether the process of a missing voter has ended.
+  case voterCheck
   /// The user checks whether a member is reachable.
   case reachability
   /// A checkup tests a path.

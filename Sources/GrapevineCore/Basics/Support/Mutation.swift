@@ -25,7 +25,6 @@ package enum Mutation: String, CaseIterable, Sendable {
   case countUnconfirmedReplica = "spread-unasked"
   case ignoreDetectorDeadlines = "sleep-late"
   case keepOldTimeToLive = "keep-old-time-to-live"
-  case lockOutlastsPause = "lock-outlasts-pause"
   case lockForgetsGrants = "lock-forgets-grants"
   case lockDropsOnReport = "lock-drops-on-report"
   case lockIgnoresGrace = "lock-ignores-grace"
@@ -50,6 +49,15 @@ package enum Mutation: String, CaseIterable, Sendable {
   case majorityKeepsEpoch = "majority-keeps-epoch"
   case majoritySkipsStop = "majority-skips-stop"
   case majoritySkipsPreVote = "majority-never-probes"
+  case rosterSkipsOldSet = "roster-skips-old-set"
+  case rosterSkipsNewSet = "roster-skips-new-set"
+  case rosterIgnoresTie = "roster-ignores-tie"
+  case rosterDropsAtOnce = "roster-drops-at-once"
+  case rosterCountsOutLate = "roster-counts-out-late"
+  case rosterTrustsRest = "roster-trusts-rest"
+  case rosterSkipsListed = "roster-skips-listed"
+  case rosterDropsEpoch = "roster-drops-epoch"
+  case seedsMayBeSilent = "seeds-may-be-silent"
   case messageWaitsForSlowest = "message-waits-for-slowest"
   case messageIgnoresCongestion = "message-ignores-congestion"
   case serviceShedsSlowCalls = "service-sheds-slow-calls"
@@ -88,13 +96,12 @@ package enum Mutation: String, CaseIterable, Sendable {
     case .countUnconfirmedReplica: "a wait for replication counts a member that was only asked"
     case .ignoreDetectorDeadlines: "the next deadline ignores what is due for members"
     case .keepOldTimeToLive: "a key set without a time to live keeps its old one"
-    case .lockOutlastsPause: "a node keeps its locks through a pause of any length"
     case .lockForgetsGrants: "a node doesn't tell a holder that it held the lock later"
     case .lockDropsOnReport: "a node drops its locks at any report that it is down"
     case .lockIgnoresGrace: "a longer suspicionGrace doesn't protect locks through pauses"
     case .lockWaitsForOwner: "nobody stands in for a ready owner that doesn't take its key"
     case .lockStandsInImmediately: "stand-ins take held keys while their owner is starting"
-    case .lockIgnoresMinority: "a node that is cut off takes locks at once"
+    case .lockIgnoresMinority: "a node that is cut off founds a roster"
     case .lockSkipsDrain: "a lost lock is free while its work is still stopping"
     case .lockKeepsStaleList: "a blocked program goes on listing its lost locks"
     case .majorityVotesAtOnce: "a new member votes without waiting"
@@ -124,6 +131,22 @@ package enum Mutation: String, CaseIterable, Sendable {
     case .serviceIgnoresTurns: "a key's requests overlap despite ordersKeys"
     case .loadNeverShares: "each change has a push of its own, however busy the cluster is"
     case .loadNeverDetaches: "a node with a full link stays in the trees"
+    default: rosterReason
+    }
+  }
+
+  private var rosterReason: String {
+    switch self {
+    case .rosterSkipsOldSet: "a round needs only the newest set of voters"
+    case .rosterSkipsNewSet: "a round needs only the oldest set of voters"
+    case .rosterIgnoresTie: "any half of the voters is enough"
+    case .rosterDropsAtOnce: "old voters are dropped while their leases may run"
+    case .rosterCountsOutLate: "a node counts voters out without a lease"
+    case .rosterTrustsRest: "half of the remaining voters are enough"
+    case .rosterSkipsListed: "counting out forgets the listed members"
+    case .rosterDropsEpoch: "a node ignores the voters' highest epoch"
+    case .seedsMayBeSilent: "a node founds a cluster although most seeds are silent"
+    default: rawValue
     }
   }
 

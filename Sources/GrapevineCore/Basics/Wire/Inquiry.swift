@@ -14,12 +14,15 @@ package enum Inquiry {
   package static let echoTopic: UInt8 = 6
   /// Asks for a page of the receiver's report.
   package static let reportTopic: UInt8 = 7
+  /// Asks a voter of the roster for its vote.
+  package static let voteTopic: UInt8 = 8
 
   package enum Request: Hashable, Sendable {
     case version
     case lock(LockRequest)
     case locks(LockBatch<LockRequest>)
     case lease(LeaseRequest)
+    indirect case vote(VoteRequest)
     indirect case echo(Echo)
     case report(checkup: SequenceNumber, page: UInt8)
     /// A request that the receiver forwards to the route's target.
@@ -46,6 +49,7 @@ package enum Inquiry {
     case lock(LockReply)
     case locks(LockBatch<LockReply>)
     case lease(LeaseReply)
+    indirect case vote(Vote)
     indirect case echo(Echo)
     indirect case report(ReportPage)
   }
@@ -72,6 +76,9 @@ package enum Inquiry {
     case .lease(let lease):
       bytes.append(leaseTopic)
       lease.write(to: &bytes)
+    case .vote(let vote):
+      bytes.append(voteTopic)
+      vote.write(to: &bytes)
     case .echo(let echo):
       bytes.append(echoTopic)
       echo.write(to: &bytes)
@@ -107,6 +114,9 @@ package enum Inquiry {
     case .lease(let lease):
       bytes.append(leaseTopic)
       lease.write(to: &bytes)
+    case .vote(let vote):
+      bytes.append(voteTopic)
+      vote.write(to: &bytes)
     case .echo(let echo):
       bytes.append(echoTopic)
       echo.write(to: &bytes)
@@ -137,6 +147,7 @@ package enum Inquiry {
     case batchTopic:
       request = .locks(try LockFormat.readBatch(bytes, &reader, item: LockFormat.readRequest))
     case leaseTopic: request = .lease(try LeaseRequest.read(bytes, &reader))
+    case voteTopic: request = .vote(try VoteRequest.read(bytes, &reader))
     case echoTopic: request = .echo(try Echo.read(bytes, &reader))
     case reportTopic:
       let checkup = SequenceNumber(truncatingIfNeeded: try reader.fixed(bytes, size: 4))
@@ -163,6 +174,7 @@ package enum Inquiry {
     case batchTopic:
       reply = .locks(try LockFormat.readBatch(bytes, &reader, item: LockFormat.readReply))
     case leaseTopic: reply = .lease(try LeaseReply.read(bytes, &reader))
+    case voteTopic: reply = .vote(try Vote.read(bytes, &reader))
     case echoTopic: reply = .echo(try Echo.read(bytes, &reader))
     case reportTopic: reply = .report(try ReportPage.read(bytes, &reader))
     default: throw .unknownKind

@@ -1,7 +1,7 @@
 /// A request for a voter's consent to a lease in a lock ring.
 package struct LeaseRequest: Hashable, Sendable {
   package var ring: RingID
-  /// The sender's `majorityOf`.
+  /// The sender's `majorityOf`, or zero for a canvass.
   package var size: UInt8
   /// The sender's gossip interval, which determines the length of its lease.
   package var interval: TimeAmount

@@ -50,6 +50,29 @@ extension Joining {
     rounds.dueAt = min(rounds.dueAt, endedAt + rounds.backoff)
   }
 
+  /// Hurries the search, because the node's locks wait for it.
+  mutating func beginWaiting(_ node: LocalNode) {
+    guard search.isActive, !exchange(&search.isAwaited, with: true) else { return }
+    rounds.backoff = shortestInterval(node)
+    bringRoundForward(node)
+  }
+
+  /// Brings the next round forward if a seed is missing, whose name may lead elsewhere by now.
+  mutating func lookUpMissingSeeds(_ node: LocalNode) {
+    guard seeds.addresses.count > literalEndpoints.count || seeds.provided != nil else { return }
+    let isMissing = seeds.endpoints.contains {
+      $0 != seeds.bound && seeds.contacts[$0]?.outcome != .isSelf
+        && node.members.liveCount(at: $0) ?? 1 == 0
+    }
+    if isMissing || !seeds.isComplete { bringRoundForward(node) }
+  }
+
+  private mutating func bringRoundForward(_ node: LocalNode) {
+    guard rounds.dueAt < .never, let endedAt = rounds.endedAt else { return }
+    rounds.dueAt = min(rounds.dueAt, max(node.clock, endedAt + shortestInterval(node) * 2))
+    dueAt = min(dueAt, rounds.dueAt)
+  }
+
   mutating func beginRound(_ node: inout LocalNode) {
     rounds.dueAt = .never
     guard node.phase == .active else { return }
@@ -162,6 +185,6 @@ extension Joining {
 
   /// Why the node's work waits for the seeds; nil if it doesn't.
   private func blockingObstacle(_ node: LocalNode) -> SearchObstacle? {
-    node.configuration.stopsInMinority ? search.obstacle(seeds, node) : nil
+    node.configuration.stopsInMinority || search.isAwaited ? search.obstacle(seeds, node) : nil
   }
 }

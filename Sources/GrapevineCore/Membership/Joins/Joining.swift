@@ -22,7 +22,7 @@ struct Joining: Sendable {
   private var firstContact: FirstContact = .notBegun
   /// Whether the rounds count on a live peer, and must hurry when the last one goes.
   private var hadPeer: Bool = false
-  private var dueAt: Instant = .never
+  var dueAt: Instant = .never
 
   /// How long the other addresses get after the first one has answered.
   static var gracePeriod: Duration { .milliseconds(400) }

@@ -21,7 +21,15 @@ struct Joins: Sendable {
     _ node: inout LocalNode
   ) {
     guard let index = index(of: ticket) else { return }
-    remove(at: index, outcome, &node)
+    // The address may be a balancer's, which leads to the other members too.
+    if outcome == .isSelf, node.livePeerCount == 0, !pending[index].endpoint.isLoopback,
+      pending[index].selfCount < PendingJoin.selfLimit
+    {
+      pending[index].selfCount += 1
+      pending[index].dueAt = node.clock
+    } else {
+      remove(at: index, outcome, &node)
+    }
     advance(&node)
   }
 
@@ -151,6 +159,12 @@ struct PendingJoin: Sendable {
   var preemptionCount = 0
   /// When an unanswered attempt may be preempted.
   var sliceEndsAt = Instant.never
+
+  /// How often the address has led to this node itself.
+  var selfCount: Int = 0
+
+  /// How often a lone node dials such an address again.
+  static var selfLimit: Int { 24 }
 
   var owner: StreamOwner { .join(ticket) }
 

@@ -1,7 +1,7 @@
 /// Decides when a node with seeds has found its cluster, or may found one.
 ///
 /// It has found the cluster when a live member's hello shows no ``Isolation``. It may found one if
-/// it is among its seeds, has tried the others, and is refused by none.
+/// it is among its seeds, has tried the others, is refused by none, and most of them have answered.
 struct SeedSearch: Sendable {
   enum Phase: Sendable {
     case withoutSeeds, searching, joined, founded
@@ -12,6 +12,8 @@ struct SeedSearch: Sendable {
   private var hellos: [(peer: MemberKey, isolation: Isolation?)] = []
   /// Whether a refusal counts even after the node has met a peer.
   private var heedsRefusals: Bool = false
+  /// Whether the node's locks wait for the search.
+  var isAwaited: Bool = false
   private var nextPingAt: Instant = .zero
 
   private static var helloLimit: Int { 16 }
@@ -44,7 +46,26 @@ struct SeedSearch: Sendable {
     if isolations(node).contains(.blocked) { return .blockedPeer }
     if others.contains(nil) { return .untried }
     guard seeds.isComplete else { return .unresolved }
+    guard haveMostAnswered(seeds, node) else { return .silent }
     return endpoints.contains(node.endpoint) || others.contains(.isSelf) ? nil : .unlisted
+  }
+
+  /// Returns whether the hosts of most seeds have answered; the lowest address breaks a tie.
+  private func haveMostAnswered(_ seeds: SeedList, _ node: LocalNode) -> Bool {
+    let known = node.liveEndpoints
+    let endpoints = Set(
+      seeds.endpoints.map {
+        $0 == seeds.bound || seeds.contacts[$0]?.outcome == .isSelf ? node.endpoint : $0
+      }
+    )
+    let answered = endpoints.filter {
+      known.contains($0) || seeds.contacts[$0]?.outcome?.isAnswer == true
+    }
+    let nameCount = seeds.addresses.count { seeds.endpoints(of: $0).isEmpty }
+    let margin = 2 * answered.count - endpoints.count - nameCount
+    return margin > 0
+      || margin == 0 && nameCount == 0 && answered.min(by: <) == endpoints.min(by: <)
+      || Mutation.seedsMayBeSilent.isEnabled
   }
 
   /// Returns what this node says about itself in a hello.
@@ -52,8 +73,11 @@ struct SeedSearch: Sendable {
     guard isActive else { return nil }
     return switch obstacle(seeds, node) {
     case .refused: .blocked
-    case .unresolved, .unlisted: node.configuration.stopsInMinority ? .searching : .unopposed
-    case .blockedPeer, .untried, nil: .searching
+    case .unresolved, .unlisted:
+      node.configuration.stopsInMinority || node.isVisitor(node.slot)
+        || !haveMostAnswered(seeds, node)
+        ? .searching : .unopposed
+    case .blockedPeer, .untried, .silent, nil: .searching
     }
   }
 
@@ -84,7 +108,8 @@ struct SeedSearch: Sendable {
   /// Exchanges hellos with a random peer, or with the one whose last hello is the oldest.
   private mutating func ping(_ node: inout LocalNode) {
     let limit =
-      node.configuration.stopsInMinority ? Self.pingGapLimit.stopped : Self.pingGapLimit.working
+      node.configuration.stopsInMinority || isAwaited
+      ? Self.pingGapLimit.stopped : Self.pingGapLimit.working
     let gap = min(node.clock.since(node.startedAt).eighth, limit * node.interval)
     nextPingAt = node.clock.advanced(by: max(gap, node.interval.half))
     let oldest = hellos.first { node.members.isLive($0.peer) }.flatMap {
@@ -106,6 +131,15 @@ extension LocalNode {
 }
 
 extension JoinOutcome {
+  /// Whether the outcome shows that no member which this node can't see runs at the address.
+  fileprivate var isAnswer: Bool {
+    if case .joined = self {
+      true
+    } else {
+      self == .failed(.refused) || self == .failed(.notGrapevine)
+    }
+  }
+
   fileprivate var isRefusal: Bool {
     switch self {
     // Another kind of server says nothing about the cluster.

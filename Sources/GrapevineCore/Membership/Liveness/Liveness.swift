@@ -8,8 +8,9 @@
 /// So a clean close counts as a process exit, and a reset does not. ``ExitChecks`` confirms the
 /// exit before the member is declared down.
 ///
-/// A node that stops in a minority connects to all members, if the limit allows. Otherwise members
-/// that are killed together with their observers would look cut off.
+/// A node that has voters or stops in a minority connects to all members, if the limit allows.
+/// Otherwise members that are killed together with their observers would look cut off. In a larger
+/// cluster, the voters still connect to each other.
 struct Liveness: Sendable {
   /// This node's connection to a member.
   private struct Watch: Sendable {
@@ -53,14 +54,20 @@ struct Liveness: Sendable {
 
   /// Connects to members that have been observed for a round, and resets connections that are no
   /// longer needed.
-  mutating func runRound(observing observations: [Observation], _ node: inout LocalNode) {
+  mutating func runRound(
+    observing observations: [Observation],
+    voters: [MemberKey],
+    _ node: inout LocalNode
+  ) {
     guard node.configuration.fastDetection, node.phase == .active else { return }
     if membershipChanges != node.members.membershipChanges { dropDepartedObservers(&node) }
-    let watchesAll = node.configuration.stopsInMinority && node.members.liveCount <= Self.limit
+    let needsAll = node.configuration.stopsInMinority || !voters.isEmpty
+    let watchesAll = needsAll && node.members.liveCount <= Self.limit
+    let voters = voters.contains(node.key) ? voters : []
     for index in watches.indices.reversed() {
       let key = watches[index].key
       guard let slot = node.members.slot(of: key), node.members.isLive(slot),
-        watchesAll || observations.index(of: key) != nil
+        watchesAll || observations.index(of: key) != nil || voters.contains(key)
       else {
         Self.abort(watches.remove(at: index), &node.streams)
         continue
@@ -71,6 +78,9 @@ struct Liveness: Sendable {
       watches[index].state = .connecting(node.open(.liveness, to: slot, for: .liveness))
     }
     for observation in observations { watch(observation.key, now: node.clock) }
+    for key in voters where key != node.key && node.members.isLive(key) {
+      watch(key, now: node.clock)
+    }
     guard watchesAll, watches.count < node.members.liveCount - 1 else { return }
     for key in node.livePeers { watch(key, now: node.clock) }
   }

@@ -240,6 +240,12 @@ extension Heartbeats {
     }
   }
 
+  /// In every other round, sends a heartbeat to each seed that has no live member.
+  mutating func callMissingSeeds(_ node: inout LocalNode) {
+    guard roundCount % 2 == 1 else { return }
+    for seed in seeds where node.members.liveCount(at: seed) == 0 { Self.send(to: seed, &node) }
+  }
+
   /// Tries a stream too if this node has lost all its peers, because its UDP may be blocked.
   private static func syncIfAlone(with endpoint: Endpoint, _ node: inout LocalNode) {
     guard node.members.liveCount == 1, node.streams.outboundCount == 0,

@@ -7,8 +7,8 @@ package struct RingTerms: Sendable {
   let name: String
   /// How long a lost lock stays blocked while its work is still running.
   let drain: TimeAmount
-  /// The most members that the ring ever has, or nil if locks need no majority.
-  let majorityOf: Int?
+  /// The most members that the ring ever has, or nil for default locks.
+  package let majorityOf: Int?
   /// Whether the engine grants the locks, and not another store.
   package var usesEngine: Bool = true
 
@@ -34,25 +34,23 @@ struct JoinedRing: Sendable {
   let terms: RingTerms
   /// When to check that the announcement no longer lists lost locks.
   var auditAt: Instant = .never
-  /// The lease, or nil if locks need no majority.
-  var lease: Lease?
-  /// The claims that may be waiting for the lease or for one of its rounds.
-  var recentClaims: Set<LockID> = []
+  /// The ring's own voters, if it has `majorityOf`.
+  var majority: FixedMajority?
   var reportedStatus: MajorityStatus?
+  /// Whether the node has ever been able to take the ring's locks.
+  var hasStarted: Bool = false
 
   init(_ scope: LockScope, _ terms: RingTerms, _ node: inout LocalNode) {
     (id, self.scope, self.terms) = (scope.id, scope, terms)
-    lease = terms.majorityOf.map { Lease(in: scope, size: $0, &node) }
+    majority = terms.majorityOf.map { FixedMajority(of: scope, size: $0, node) }
   }
 
-  var waitsInMinority: Bool { lease == nil && terms.usesEngine }
-  var nextDue: Instant { min(auditAt, lease?.nextDue ?? .never) }
-
-  func status(now: Instant) -> MajorityStatus? { lease?.status(ring: terms.name, now: now) }
+  var usesRoster: Bool { terms.majorityOf == nil && terms.usesEngine }
+  var nextDue: Instant { min(auditAt, majority?.lease.nextDue ?? .never) }
 }
 
 extension LocalNode {
-  /// Returns whether a member's locks need a majority, or nil if it isn't in the ring.
+  /// Returns whether a member's locks need `majorityOf`, or nil if it isn't in the ring.
   func usesMajority(_ member: MemberKey, in scope: LockScope) -> Bool? {
     guard let slot = members.slot(of: member), let entry = members.state(slot).find(scope.key),
       !entry.isDeleted
@@ -66,17 +64,15 @@ extension Locks {
 
   func index(of ring: RingID?) -> Int? { rings.firstIndex { $0.id == ring } }
 
-  func lease(in ring: RingID?) -> Lease? { index(of: ring).flatMap { rings[$0].lease } }
-
   func sortedLocks(in ring: RingID) -> [LockID] {
     claims.compactMap { $0.value.ring == ring ? $0.key : nil }.sorted()
   }
 
   mutating func enter(_ scope: LockScope, _ terms: RingTerms, _ node: inout LocalNode) {
-    // A ring needs the members' pause limits.
-    for member in hasRings ? [] : node.livePeers { scheduleHandshake(member, &node) }
     let ring = JoinedRing(scope, terms, &node)
+    if ring.usesRoster { wakeVoting(&node) }
     rings.append(ring)
+    reportStatuses(&node)
     nextDue = min(nextDue, ring.nextDue)
   }
 

@@ -21,7 +21,7 @@ struct LockClaim: Sendable {
     case backOff
     /// Start again with a new epoch.
     case restart
-    /// Give up the lock, because another node has acquired it or may have done so.
+    /// Give up the lock, because another node has acquired it.
     case concede
   }
 
@@ -31,17 +31,19 @@ struct LockClaim: Sendable {
   /// The claimed epoch, or zero while the claim is suspended.
   private(set) var epoch: LockEpoch = 0
   var pending: PendingReplies = PendingReplies()
-  /// The ``Locks/activeTime(_:)`` at which the node sent its first request.
-  private(set) var requestedAt: TimeAmount = .zero
   /// The epoch that the next attempt must exceed.
   private(set) var outbidBy: LockEpoch = 0
   /// The member that replied that it holds the lock.
   private(set) var holder: MemberKey?
   /// Whether the user has been notified that only ``holder`` blocks the claim.
   private var isQueued: Bool = false
-  private(set) var competitors: CompetingClaims = CompetingClaims()
-  /// The members that must agree in a majority ring; nil in other rings, and while suspended.
+  /// The members to notify when the lock is released.
+  private(set) var waiters: [MemberKey] = []
+  /// The listed members that must agree; nil without a lease, and while suspended.
   private(set) var clearance: Clearance?
+
+  /// The most members that a holder notifies of a release.
+  private static var waiterLimit: Int { 16 }
 
   init(_ id: LockID, in ring: RingID?) {
     self.id = id
@@ -50,26 +52,19 @@ struct LockClaim: Sendable {
 
   var isHeld: Bool { phase == .held }
 
-  /// Whether all members with a lease have agreed, except for a holder to queue behind.
+  /// Whether all members have agreed, except for a holder to queue behind.
   var isCleared: Bool {
-    guard let clearance else { return true }
-    return clearance.awaited?.allSatisfy { $0 == holder && pending.contains($0) } == true
+    guard pending.members.allSatisfy({ $0 == holder }) else { return false }
+    return clearance.map { $0.awaited?.allSatisfy(pending.contains) == true } ?? true
   }
 }
 
 // MARK: Acquiring
 
 extension LockClaim {
-  mutating func start(
-    epoch: LockEpoch,
-    awaiting pending: PendingReplies,
-    _ clearance: Clearance?,
-    at time: TimeAmount
-  ) {
-    let firstRequestedAt = phase == .suspended ? time : requestedAt
+  mutating func start(epoch: LockEpoch, awaiting pending: PendingReplies, _ clearance: Clearance?) {
     self = LockClaim(id, in: ring)
-    self.clearance = clearance
-    (phase, self.epoch, self.pending, requestedAt) = (.requested, epoch, pending, firstRequestedAt)
+    (phase, self.epoch, self.pending, self.clearance) = (.requested, epoch, pending, clearance)
   }
 
   /// Abandons the requested epoch, or returns false if there is none.
@@ -86,7 +81,6 @@ extension LockClaim {
     if let holder, pending.contains(holder) {
       return exchange(&isQueued, with: true) ? nil : .lockQueued(id)
     }
-    // Skipped members stay pending, so that they learn who holds the lock.
     phase = .held
     return .lockGranted(id, epoch: epoch)
   }
@@ -99,17 +93,14 @@ extension LockClaim {
 
   /// Requires fresh replies from `members`.
   mutating func askAgain(_ members: [MemberKey]) -> [Step] {
-    phase == .suspended ? [] : [.ask(members.filter { pending.require($0) })]
+    [.ask(members.filter { pending.require($0) })]
   }
 
-  /// Stops waiting for a member that is no longer live.
-  mutating func handleDeparture(of member: MemberKey, mayHaveRefused: Bool) -> [Step] {
+  /// Stops waiting for a member that is no longer live, and may have held the lock.
+  mutating func handleDeparture(of member: MemberKey) -> [Step] {
     guard pending.contains(member) else { return [] }
-    // There is no way left to find out whether the member's own claim succeeded.
-    if competitors.unresolved?.owner == member { return [.concede] }
-    if !isHeld, mayHaveRefused { return [.restart] }
     pending.remove(member)
-    return []
+    return isHeld ? [] : [.restart]
   }
 
   /// Handles the end of a member's process, which may have held the lock under a higher epoch.
@@ -117,8 +108,18 @@ extension LockClaim {
     clearance?.mayAwait(member) == true ? [.restart] : []
   }
 
-  mutating func handle(_ outcome: Lease.Outcome) -> [Step] {
-    clearance?.handle(outcome) == true ? [.restart] : []
+  /// Applies the outcome of a round; `rivals` are the live members that must agree now.
+  mutating func handle(_ outcome: Lease.Outcome, rivals: Set<MemberKey>) -> [Step] {
+    guard phase == .requested else { return [] }
+    guard clearance != nil else {
+      guard case .renewed = outcome else { return [] }
+      return [.restart]
+    }
+    guard clearance?.handle(outcome) == false else { return [.restart] }
+    guard let awaited = clearance?.awaited else { return [] }
+    if let holder, pending.contains(holder), !rivals.contains(holder) { return [.restart] }
+    for member in pending.members where !rivals.contains(member) { pending.remove(member) }
+    return askAgain(awaited.filter { rivals.contains($0) && !pending.contains($0) })
   }
 }
 
@@ -130,10 +131,7 @@ extension LockClaim {
   /// If there are two holders, such as after a partition, the higher epoch wins.
   mutating func refuse(_ request: LockRequest, of peer: MemberKey) -> LockReply? {
     guard isHeld, !request.isHeld || request.epoch <= epoch else { return nil }
-    competitors.add(peer)
-    if request.epoch > epoch, clearance == nil {
-      competitors.recordRefusal(of: request.epoch, to: peer, hasAgreed: !pending.contains(peer))
-    }
+    if !waiters.contains(peer) { waiters = waiters.suffix(Self.waiterLimit - 1) + [peer] }
     return LockReply(id: id, epoch: epoch, answer: .held)
   }
 
@@ -154,15 +152,11 @@ extension LockClaim {
   }
 
   /// Handles a reply to a current request; `peer` stays pending unless it agrees.
-  mutating func handle(_ reply: LockReply, from peer: MemberKey, _ node: inout LocalNode) -> [Step]
-  {
+  mutating func handle(_ reply: LockReply, from peer: MemberKey) -> [Step] {
     switch (reply.answer, isHeld) {
-    case (.free, false) where reply.epoch == epoch:
+    case (.free, _) where reply.epoch == epoch:
       pending.remove(peer)
       clearance?.recordAgreement(of: peer)
-    case (.free, true) where reply.epoch == epoch:
-      // Under a lease, no other claim can have succeeded.
-      return handleConfirmation(by: peer, despite: clearance == nil ? reply.promise : nil, &node)
     case (.outbid, false) where reply.epoch >= epoch:
       outbidBy = reply.epoch
       return [.backOff]
@@ -173,32 +167,6 @@ extension LockClaim {
     case (.free, _), (.outbid, _), (.wait, _), (.released, _): break
     }
     return []
-  }
-
-  /// Handles a member's confirmation of the lock, which counts once `promise` is known to be void.
-  private mutating func handleConfirmation(
-    by peer: MemberKey,
-    despite promise: LockPromise?,
-    _ node: inout LocalNode
-  ) -> [Step] {
-    var steps: [Step] = []
-    for case let claim? in [competitors.unresolved, promise] where claim.owner == peer {
-      // The others may have promised epochs to the peer's earlier claims, and such a claim can be
-      // resolved only while its owner is live.
-      if competitors.markVoid(claim) { steps += askAgain(node.livePeers.filter { $0 != peer }) }
-    }
-    guard let promise, promise.epoch >= epoch, !competitors.isVoid(promise) else {
-      pending.remove(peer)
-      return steps
-    }
-    // Without an owner, there is no way left to find out whether that claim succeeded.
-    guard let owner = promise.owner else { return steps + [.concede] }
-    let isResolving = competitors.unresolved?.owner.map(pending.contains) == true
-    if !isResolving, owner != node.key, node.members.isLive(owner) {
-      competitors.unresolved = promise
-      steps += askAgain([owner])
-    }
-    return steps + retryLater(peer)
   }
 
   private mutating func retryLater(_ peer: MemberKey) -> [Step] {

@@ -1,7 +1,5 @@
 /// Remembers the promised and granted epochs of each lock, and uses them to answer requests.
 struct LockMemory: Sendable {
-  private typealias Promise = (epoch: LockEpoch, owner: MemberKey)
-
   private struct Record: Sendable {
     /// The highest epoch that this node has promised, which went to `owner`.
     var promised: LockEpoch
@@ -9,10 +7,6 @@ struct LockMemory: Sendable {
     var promisedAt: Instant = .zero
     /// The highest epoch that is known to have been granted.
     var granted: LockEpoch = 0
-    /// The previous promise, made to a different member that may have crashed unnoticed.
-    var previous: Promise?
-    /// The last promise that was pushed out of `previous` while its owner was no longer live.
-    var orphaned: Promise?
   }
 
   private var records: [LockID: Record] = [:]
@@ -36,20 +30,9 @@ struct LockMemory: Sendable {
 
   func promiseTime(of id: LockID) -> Instant { records[id]?.promisedAt ?? .zero }
 
-  mutating func promise(
-    _ id: LockID,
-    _ epoch: LockEpoch,
-    to owner: MemberKey,
-    _ node: inout LocalNode
-  ) {
+  mutating func promise(_ id: LockID, _ epoch: LockEpoch, to owner: MemberKey, now: Instant) {
     var record = records[id] ?? makeRecord(for: owner)
-    if record.owner != owner {
-      if let earlier = record.previous, !node.members.isLive(earlier.owner) {
-        record.orphaned = earlier
-      }
-      record.previous = (record.promised, record.owner)
-    }
-    (record.promised, record.owner, record.promisedAt) = (epoch, owner, node.clock)
+    (record.promised, record.owner, record.promisedAt) = (epoch, owner, now)
     records[id] = record
     highest = max(highest, epoch)
   }
@@ -111,56 +94,19 @@ extension LockMemory {
 
 // Replies for locks that this node doesn't hold.
 extension LockMemory {
-  /// Replies to a member that claims a lock, and promises the epoch if it is the highest so far.
-  mutating func answerClaim(
-    _ request: LockRequest,
-    of peer: MemberKey,
-    _ node: inout LocalNode
-  ) -> LockReply {
-    let (id, epoch) = (request.id, request.epoch)
-    let known = self.epoch(of: id)
-    if epoch > known {
-      promise(id, epoch, to: peer, &node)
+  /// Promises a request's epoch if it is the highest so far; only a later grant outbids a holder.
+  mutating func answer(_ request: LockRequest, of peer: MemberKey, now: Instant) -> LockReply {
+    let (id, epoch, known) = (request.id, request.epoch, epoch(of: request.id))
+    if epoch > known { promise(id, epoch, to: peer, now: now) }
+    if request.isHeld {
+      recordGrant(id, epoch)
+      if let granted = records[id]?.granted, granted > epoch, !Mutation.lockForgetsGrants.isEnabled
+      {
+        return LockReply(id: id, epoch: granted, answer: .outbid)
+      }
     } else if epoch < known || records[id]?.owner != peer || records[id]?.promised != epoch {
       return LockReply(id: id, epoch: known, answer: .outbid)
     }
     return LockReply(id: id, epoch: epoch, answer: .free)
-  }
-
-  /// Replies to a member that holds a lock.
-  ///
-  /// The reply says whether another node has acquired the lock in the meantime, or may have done
-  /// so.
-  mutating func answerHolder(
-    _ request: LockRequest,
-    _ peer: MemberKey,
-    _ node: inout LocalNode
-  ) -> LockReply {
-    let (id, epoch) = (request.id, request.epoch)
-    if epoch > self.epoch(of: id) { promise(id, epoch, to: peer, &node) }
-    recordGrant(id, epoch)
-    if let granted = records[id]?.granted, granted > epoch,
-      !Mutation.lockForgetsGrants.isEnabled
-    {
-      return LockReply(id: id, epoch: granted, answer: .outbid)
-    }
-    let promise = promises(against: request, of: peer, node).first
-    return LockReply(id: id, epoch: epoch, answer: .free, promise: promise)
-  }
-
-  /// Returns the higher epochs that were promised to members other than `peer`.
-  ///
-  /// Promises whose owners are no longer live come first.
-  func promises(against request: LockRequest, of peer: MemberKey, _ node: LocalNode)
-    -> [LockPromise]
-  {
-    guard let record = records[request.id] else { return [] }
-    let competing = [record.previous, (record.promised, record.owner), record.orphaned]
-      .compactMap { $0 }.filter { $0.epoch > request.epoch && $0.owner != peer }
-      .map { LockPromise(epoch: $0.epoch, owner: node.members.isLive($0.owner) ? $0.owner : nil) }
-    let others =
-      competing.filter { $0.owner == nil } + competing.filter { ($0.owner ?? node.key) != node.key }
-    // This node's own claim can't have succeeded, so report it only if there is no other promise.
-    return others.isEmpty ? Array(competing.prefix(1)) : others
   }
 }

@@ -4,16 +4,6 @@
 /// are sent again. `unasked`, `asked` and `refused` may list locks that no longer wait for the
 /// member; the ``LockClaim`` is authoritative.
 struct LockSession: Sendable {
-  /// The exchange of batch headers, for which an empty batch is enough.
-  struct Handshake: Sendable {
-    /// The member's ``LockBatch/pauseLimit``, or nil until it has sent a batch.
-    fileprivate(set) var pauseLimit: TimeAmount?
-    /// Whether the member must be sent a batch, even if there are no lock requests for it.
-    var isNeeded: Bool = false
-    /// Whether this node still has to ask the member to reconfirm the locks that the member holds.
-    var requestsConfirmation: Bool = false
-  }
-
   private struct Round: Sendable {
     var endsAt: Instant = .never
     var hasRequest: Bool = false
@@ -25,36 +15,24 @@ struct LockSession: Sendable {
   var refused: [LockID] = []
   /// The release notifications that haven't been sent to the member yet.
   var released = Queue<LockReply>()
-  var dialect: LockDialect = LockDialect()
-  var handshake: Handshake = Handshake()
-  /// Since when the member may be unable to hear this node.
-  ///
-  /// This is when it suspected this node; nil once it has replied to a lock request.
-  var mayBeDeafSince: Instant?
-  /// The time until which the member is treated as paused, so that its refutation can propagate.
-  var presumedPausedUntil = Instant.zero
   /// Whether ``LockSessions/active`` lists the member.
   fileprivate var isActive = false
 
   private var round: Round = Round()
   private var unansweredCount = 0
+  /// The number of rounds in a row without a reply, until the requests that they lost are answered.
+  private var missedRounds: Int = 0
   private var roundLength = TimeAmount.zero
   /// The time from which each round lasts twice as long as the previous one.
   private var backsOffAt = Instant.zero
   private var retriesRefusedAt = Instant.zero
 
   var roundEndsAt: Instant { round.endsAt }
-  /// Whether the node has sent a request in the current round.
-  var hasSentRequest: Bool { round.hasRequest }
-  var hasCapacity: Bool { unansweredCount < dialect.window }
-
-  var isHandshakeDue: Bool {
-    (handshake.isNeeded || handshake.requestsConfirmation) && !round.hasRequest
-  }
-
-  var hasPacketsToSend: Bool {
-    !released.isEmpty || isHandshakeDue || (hasCapacity && !unasked.isEmpty)
-  }
+  /// Whether each lock gets a packet of its own, because large ones may not get through.
+  var isNarrow: Bool { missedRounds >= 3 }
+  private var window: Int { isNarrow ? 64 : 4 }
+  var hasCapacity: Bool { unansweredCount < window }
+  var hasPacketsToSend: Bool { !released.isEmpty || hasCapacity && !unasked.isEmpty }
 
   /// Whether the queued requests exceed one packet, in which case retries could overload the
   /// member.
@@ -64,7 +42,7 @@ struct LockSession: Sendable {
   mutating func resetBackOff(_ node: inout LocalNode) {
     guard !isCongested else { return }
     roundLength = node.lockRoundLength
-    backsOffAt = node.clock.advanced(by: node.lockSilenceLimit)
+    backsOffAt = node.clock.advanced(by: 3 * node.directReplyTimeout)
     shortenRound(to: node.clock.advanced(by: roundLength))
   }
 
@@ -72,22 +50,10 @@ struct LockSession: Sendable {
     if roundEndsAt != .never { round.endsAt = min(roundEndsAt, end) }
   }
 
-  /// Records a packet with requests for `locks`; a handshake has none.
   mutating func recordRequest(for locks: [LockID]) {
     asked += locks
     round.hasRequest = true
-    if !locks.isEmpty { unansweredCount += 1 }
-  }
-
-  mutating func record(_ batch: LockBatch<LockRequest>) {
-    dialect.recordBatchRequest()
-    handshake.pauseLimit = .milliseconds(batch.pauseLimit)
-  }
-
-  mutating func record(_ batch: LockBatch<LockReply>) {
-    dialect.recordBatchReply()
-    (handshake.pauseLimit, handshake.isNeeded) = (.milliseconds(batch.pauseLimit), false)
-    if batch.requestsConfirmation { handshake.requestsConfirmation = false }
+    unansweredCount += 1
   }
 
   mutating func recordReply() {
@@ -105,12 +71,13 @@ struct LockSession: Sendable {
 
   /// Ends the round, and returns the locks whose requests must be sent again.
   mutating func endRound(_ node: inout LocalNode) -> (unanswered: [LockID], refused: [LockID]) {
-    let (unanswered, window) = (asked, dialect.window)
+    let unanswered = asked
     // Under load, replies are more likely late than lost, so reopen only part of the window.
     unansweredCount = isCongested ? max(0, min(window, unansweredCount) - window / 4) : 0
     let backsOff = isCongested ? !round.hasReply : node.clock >= backsOffAt
     if backsOff { roundLength = min(2 * roundLength, node.interval) }
-    dialect.endRound(hadRequests: round.hasRequest)
+    if round.hasRequest, !round.hasReply { missedRounds += 1 }
+    if round.hasReply, !isNarrow || unasked.isEmpty { missedRounds = 0 }
     (asked, round) = ([], Round())
     guard node.clock >= retriesRefusedAt, !refused.isEmpty else { return (unanswered, []) }
     // Retry less often if many requests were refused. A holder sends a notification when it
@@ -125,10 +92,8 @@ struct LockSession: Sendable {
   mutating func removeAll() -> [LockID] {
     var locks = asked + refused
     while let id = unasked.next() { locks.append(id) }
-    let old = exchange(&self, with: LockSession())
-    (dialect, isActive) = (old.dialect, old.isActive)
-    handshake.pauseLimit = old.handshake.pauseLimit
-    dialect.handleDeparture()
+    let wasActive = exchange(&self, with: LockSession()).isActive
+    isActive = wasActive
     return locks
   }
 }

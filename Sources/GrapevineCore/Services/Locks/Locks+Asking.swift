@@ -6,7 +6,6 @@ extension Locks {
   /// Runs the timers that are due, and returns the requests to send.
   mutating func advance(_ node: inout LocalNode) -> [InquiryBatch] {
     guard nextDue <= node.clock else { return [] }
-    totalLateness += node.clock.since(nextDue)
     nextDue = node.clock
     for member in sessions.active where !node.members.isLive(member) {
       stopWaiting(for: member, &node)
@@ -16,12 +15,6 @@ extension Locks {
       lost.expire(timer.lock, now: node.clock)
       resumeClaim(timer.lock, &node)
     }
-    if confirmation.dueAt <= node.clock {
-      let members = confirmation.members.sorted().filter { node.members.isLive($0) }
-      (confirmation.members, confirmation.dueAt) = ([], .never)
-      askAgain(members, &node)
-    }
-    advanceMinorityWait(&node)
     var outgoing: [InquiryBatch] = []
     advanceLeases(&outgoing, &node)
     var packetBudget = Self.packetLimit
@@ -43,7 +36,8 @@ extension Locks {
 
   /// The earliest deadline of any timer.
   var earliestTimer: Instant {
-    var first = min(timers.min?.dueAt ?? .never, confirmation.dueAt, minority.nextDue)
+    var first = min(timers.min?.dueAt ?? .never, voting.nextDue)
+    if wait.isRunning { first = min(first, wait.endsAt) }
     for ring in rings { first = min(first, ring.nextDue) }
     return sessions.active.reduce(first) { min($0, sessions[$1].roundEndsAt) }
   }
@@ -72,35 +66,17 @@ extension Locks {
     nextDue = min(nextDue, node.clock)
   }
 
-  /// Schedules an empty batch as a handshake, which is retried until the member replies.
-  mutating func scheduleHandshake(_ member: MemberKey, _ node: inout LocalNode) {
-    sessions.activate(member) { session in
-      session.handshake.isNeeded = true
-      session.resetBackOff(&node)
+  /// Asks `members` whether they know of a later grant of a lock that this node holds.
+  mutating func confirmLocks(with members: [MemberKey], _ node: inout LocalNode) {
+    for id in sortedLocks where epoch(of: id) != nil {
+      transition(id, &node) { $0.askAgain(members) }
     }
-    nextDue = min(nextDue, node.clock)
-  }
-
-  /// Requires fresh replies from `members` for all held and claimed locks.
-  mutating func askAgain(_ members: [MemberKey], _ node: inout LocalNode) {
-    for id in sortedLocks { transition(id, &node) { claim, _ in claim.askAgain(members) } }
   }
 
   /// Stops waiting for a member that is no longer live, and resolves the claims that needed it.
   mutating func stopWaiting(for member: MemberKey, _ node: inout LocalNode) {
-    if sessions[member].mayBeDeafSince != nil, !claims.isEmpty {
-      confirm(with: node.livePeers, &node)
-    }
-    let locks = sessions[member].removeAll()
-    // The member may be a paused holder. Peers that know it as a holder may have agreed to a claim
-    // before they suspected the member, so such claims must restart.
-    let mayBePaused = !locks.isEmpty && mayMissPausedHolder(node)
-    for id in locks {
-      let mayHaveRefused = mayBePaused || possibleHolders.mayHold(member, id)
-      transition(id, &node) { claim, _ in
-        claim.handleDeparture(of: member, mayHaveRefused: mayHaveRefused)
-      }
-      tryGrant(id, &node)
+    for id in sessions[member].removeAll() {
+      transition(id, &node) { $0.handleDeparture(of: member) }
     }
   }
 
@@ -111,9 +87,6 @@ extension Locks {
         sessions[member].unasked.append(id)
       }
     }
-    guard possibleHolders.hasTimedOut(member, now: node.clock) else { return }
-    var outstanding = sessions[member].unasked
-    while let id = outstanding.next() { tryGrant(id, &node) }
   }
 }
 
@@ -126,25 +99,13 @@ extension Locks {
     _ packetBudget: inout Int,
     _ node: inout LocalNode
   ) {
-    let (dialect, handshake) = (sessions[member].dialect, sessions[member].handshake)
-    let needsEmptyBatch = dialect.usesSingleRequests && !sessions[member].hasSentRequest
-    let capacity = dialect.requestsPerPacket(atMost: node.lockBatchCapacity)
-    var batches: [LockBatch<LockRequest>] = []
-    func append(_ items: [LockRequest], cost: Int) {
-      batches.append(node.lockBatch(items, requestsConfirmation: handshake.requestsConfirmation))
-      sessions[member].recordRequest(for: items.map(\.id))
-      packetBudget -= cost
-    }
+    let capacity = sessions[member].isNarrow ? 1 : node.lockBatchCapacity
     while packetBudget > 0, sessions[member].hasCapacity {
       let items = dequeueRequests(for: member, count: capacity)
       guard !items.isEmpty else { break }
-      append(items, cost: 1 + items.count / 16)
-    }
-    if batches.isEmpty ? packetBudget > 0 && sessions[member].isHandshakeDue : needsEmptyBatch {
-      append([], cost: 2)
-    }
-    for batch in batches {
-      outgoing.append(InquiryBatch(dialect.request(for: batch), nextSequence(&node), [member]))
+      sessions[member].recordRequest(for: items.map(\.id))
+      packetBudget -= 1 + items.count / 16
+      outgoing.append(InquiryBatch(.locks(node.lockBatch(items)), nextSequence(&node), [member]))
     }
   }
 

@@ -7,14 +7,8 @@ extension Locks {
 
   /// Notifies the members that depend on a claim that has been removed.
   mutating func announceRelease(of claim: LockClaim, _ node: inout LocalNode) {
-    let id = claim.id
-    // Request a confirmation from each possible holder that may have missed the abandoned claim. A
-    // holder must learn that the claim failed, and only this node can confirm the failure.
-    for member in claim.pending.members where !claim.isHeld && member != claim.holder {
-      if possibleHolders.mayHold(member, id) { requestConfirmation(of: member, &node) }
-    }
-    let reply = LockReply(id: id, epoch: claim.epoch, answer: .released)
-    for member in claim.competitors.members where node.members.isLive(member) {
+    let reply = LockReply(id: claim.id, epoch: claim.epoch, answer: .released)
+    for member in claim.waiters where node.members.isLive(member) {
       sessions.activate(member) { $0.released.append(reply) }
       nextDue = min(nextDue, node.clock)
     }
@@ -28,14 +22,9 @@ extension Locks {
 
   /// Starts or ends a time without locks, in which other members consider this node dead.
   mutating func toggleDamping(_ node: inout LocalNode) {
-    grace.isDamped.toggle()
-    startOver(.damped, &node)
-  }
-
-  /// Drops all locks, and repeats all claims after a new grace period.
-  mutating func startOver(_ loss: LockLoss, _ node: inout LocalNode) {
+    isDamped.toggle()
     beginGrace(&node)
-    dropHeldLocks(loss, &node)
+    dropHeldLocks(.damped, &node)
     resumeClaims(&node)
   }
 
@@ -43,18 +32,23 @@ extension Locks {
     memory.advanceClock(to: generation, &node)
     beginGrace(&node)
     dropHeldLocks(.newGeneration, &node)
+    // No voter remembers the new instance.
+    voting.lease.setEnd(node.clock)
+    voting.restartRound(node)
+    voting.records.recordEnd(of: node.key)
     for index in rings.indices {
-      rings[index].lease?.restart(&node)
-      reportStatus(index, &node)
-      nextDue = min(nextDue, node.clock)
+      rings[index].majority?.lease.setEnd(node.clock)
+      rings[index].majority?.restart(node)
     }
+    if isInUse { nextDue = min(nextDue, node.clock) }
+    expireLeases(.newGeneration, &node)
   }
 
   /// Drops all locks, claims and leases permanently.
   mutating func shutDown(_ node: inout LocalNode) {
-    grace.extend(to: .never, now: node.clock)
+    graceEndsAt = .never
     for id in sortedLocks { revoke(id, .stopped, &node) }
-    rings = []
+    (rings, hasLooseClaims, voting, wait.isRunning) = ([], false, Voting(), false)
   }
 
   mutating func dropHeldLocks(_ loss: LockLoss, _ node: inout LocalNode) {

@@ -73,7 +73,7 @@ private let durations: [Limit<Duration>] = [
   Limit("pushPause", \.pushPause, .zero ... .seconds(1)),
   Limit("streamTimeout", \.streamTimeout, .milliseconds(100) ... .seconds(600)),
   Limit("nameCheckTimeout", \.nameCheckTimeout, .milliseconds(10) ... .seconds(600)),
-  Limit("minorityWait", \.minorityWait, .zero ... .seconds(86_400)),
+  Limit("minorityWait", \.finiteMinorityWait, .zero ... .seconds(86_400)),
   Limit("lockGrace", \.lockGrace, .milliseconds(1) ... .seconds(600)),
   Limit("messages.retention", \.messages.retention, .seconds(1) ... .seconds(300)),
   Limit("tombstoneAge", \.tombstoneAge, .zero...year),
@@ -96,7 +96,7 @@ private let durations: [Limit<Duration>] = [
     #expect(configuration.streamTimeout == .seconds(10))
     #expect(configuration.streamQueueLimit == 256 * 1_024)
     #expect(configuration.streamMemoryLimit == 8 * 1_024 * 1_024)
-    #expect(configuration.minorityWait == .seconds(30) && !configuration.stopsInMinority)
+    #expect(configuration.minorityWait == nil && !configuration.stopsInMinority)
     #expect(configuration.lockGrace == .seconds(2) && configuration.lockMemoryLimit == 65_536)
     #expect(configuration.inboundStreamLimit == 64)
     #expect(configuration.outboundStreamLimit == 8)
@@ -238,5 +238,12 @@ private let durations: [Limit<Duration>] = [
     configuration.burst = 65
     let error = #expect(throws: InvalidConfiguration.self) { try configuration.validate() }
     #expect(error?.description == "gossip.burst is 65: it must be 1 to 64")
+  }
+}
+
+extension GossipConfiguration {
+  fileprivate var finiteMinorityWait: Duration {
+    get { minorityWait ?? .zero }
+    set { minorityWait = newValue }
   }
 }

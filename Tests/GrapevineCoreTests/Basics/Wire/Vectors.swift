@@ -22,6 +22,7 @@ enum Vectors {
       ("request-locks", lockRequests), ("reply-locks", lockReplies),
       ("request-lease", leaseRequest), ("reply-lease", leaseReply(askers: [MemberKey(bob)])),
       ("reply-abstention", leaseReply(askers: nil)),
+      ("request-vote", voteRequest), ("reply-vote", vote),
       ("frame-hello", hello), ("frame-refusal", refusal), ("frame-done", done),
       ("frame-continued", continued), ("frame-inquiry", inquiry), ("snapshot", snapshot),
       ("push-segment", segment), ("announcement", announcement),
@@ -346,6 +347,24 @@ enum Vectors {
   private static func leaseReply(askers: [MemberKey]?) -> [UInt8] {
     let lease = LeaseReply(ring: LockScope(prefix: "shards").id, askers: askers)
     return packet(.reply) { Inquiry.write(Inquiry.Reply.lease(lease), sequence, to: &$0) }
+  }
+
+  private static var roster: Roster {
+    Roster(founding: 300, sets: [.init(number: 1, voters: [MemberKey(bob)])])
+  }
+
+  private static var voteRequest: [UInt8] {
+    var request = VoteRequest(roster: roster)
+    (request.hasLease, request.memory, request.highestEpoch) = (true, .milliseconds(500), 301)
+    return packet(.request) { Inquiry.write(Inquiry.Request.vote(request), sequence, to: &$0) }
+  }
+
+  private static var vote: [UInt8] {
+    var vote = Vote(roster: roster)
+    (vote.agrees, vote.isActive, vote.highestEpoch) = (true, true, 301)
+    (vote.longestMemory, vote.list.end, vote.list.listedCount) = (.milliseconds(500), 1, 1)
+    vote.list.changes = [.init(MemberKey(bob), isListed: true)]
+    return packet(.reply) { Inquiry.write(Inquiry.Reply.vote(vote), sequence, to: &$0) }
   }
 
   private static var announcement: [UInt8] {

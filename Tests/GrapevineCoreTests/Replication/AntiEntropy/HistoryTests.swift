@@ -11,7 +11,7 @@ import Testing
   @Test func `the first few seeds converge too`() { check(count: 24) }
 
   private func check(count: Int) {
-    Environment.enableMutation()
+    Mutation.enableFromEnvironment()
     var coverage = HistoryCoverage()
     for index in 0..<count {
       let seed = Environment.firstSeed &+ UInt64(index)

@@ -3,11 +3,10 @@ import GrapevineTesting
 import TestSupport
 import Testing
 
-/// Tests what the status page and the metrics say about majorities and the minority wait.
+/// Tests what the status page and the metrics say about majorities.
 @Suite(.inTurn, .timeLimit(.minutes(3))) struct MajorityPageTests {
   private static func configure(_ configuration: inout Node.Configuration) {
     configuration.statusPage = .embedded
-    configuration.gossip.minorityWait = .seconds(600)
   }
 
   private func shows(_ node: Node, _ path: String, _ part: String) async throws {
@@ -41,16 +40,23 @@ import Testing
     }
   }
 
-  @Test func `A server isn't ready while it is in a minority`() async throws {
+  @Test func `A server stays ready in a minority, and names the missing voters`() async throws {
     let carts = ClusterQuestion<Int, Int>("carts").sharded(into: 6)
     try await withTestCluster(size: 3, configure: Self.configure) { cluster in
       cluster.run { try await $0.serve(carts, load: { _ in }, answer: { $2 }) }
       let node = cluster.nodes[0]
-      try await shows(node, "/locks", #""holder":"node-2""#)
-      cluster.cut([node])
-      try await shows(node, "/ready", "most members don't answer")
-      cluster.heal()
+      try await shows(node, "/locks", #""holder":"node-1""#)
       try await shows(node, "/status", #""ready":true"#)
+      try await cluster.untilAllVote()
+      cluster.cut([node])
+      try await shows(
+        node,
+        "/ready",
+        "ready; no majority: these voters don't answer: node-2, node-3"
+      )
+      #expect(node.problems.contains { $0.description.contains("node-2, node-3") })
+      cluster.heal()
+      try await shows(node, "/ready", "ready\n")
     }
   }
 
@@ -61,6 +67,7 @@ import Testing
         cluster.nodes.allSatisfy { $0.leader(of: "a") != nil }
       }
       let node = try #require(cluster.nodes.first { $0.leader(of: "a")?.isSelf != true })
+      try await cluster.untilAllVote()
       cluster.cut([node])
       try await shows(node, "/status", #""isInMinority":true"#)
       try await shows(node, "/metrics", "\ngrapevine_in_minority 1\n")

@@ -183,10 +183,13 @@ private final class LeaderLog: LogSink {
     }
   }
 
-  @Test func `Each side of a partition has a leader, and only one remains after it heals`()
+  @Test func `With minorityWait, each side of a partition has a leader, until it heals`()
     async throws
   {
-    try await withTestCluster(size: 3) { cluster in
+    let waits: @Sendable (inout Node.Configuration) -> Void = {
+      $0.gossip.minorityWait = .seconds(1)
+    }
+    try await withTestCluster(size: 3, configure: waits) { cluster in
       stand(in: cluster)
       let first = try await agreedLeader(in: cluster)
       cluster.cut([try #require(cluster.nodes.first { $0.name != first })])
@@ -199,6 +202,20 @@ private final class LeaderLog: LogSink {
       {
         $0.sorted() == [0, 0, 1] && leaders().count == 1
       }
+    }
+  }
+
+  @Test func `The last of three leads once its missing voters are given up`() async throws {
+    try await withTestCluster(size: 3) { cluster in
+      stand(in: cluster)
+      try await cluster.untilAllVote()
+      let node = cluster.nodes[0]
+      cluster.cut([node])
+      try await eventually("the node is alone") { node.liveMemberCount == 1 }
+      try await eventually("nobody leads") { node.leader(of: "cron") == nil }
+      for other in cluster.nodes.dropFirst() { other.close() }
+      #expect(try await node.abandonMissingVoters() == ["node-2", "node-3"])
+      try await eventually("the node leads") { node.leader(of: "cron")?.isSelf == true }
     }
   }
 }

@@ -43,6 +43,8 @@ let store = try await makeStore(lists[4])
 
 var configuration = Node.Configuration()
 configuration.name = host
+// Without etcd, a partition must give two holders, to show that the tests notice them.
+configuration.gossip.minorityWait = .zero
 configuration.bind = host + ":7000"
 configuration.seedAddresses = seeds
 configuration.seedInterval = .seconds(1)

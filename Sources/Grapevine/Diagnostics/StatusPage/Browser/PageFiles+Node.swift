@@ -26,9 +26,9 @@ extension PageFiles {
       write($("sameAs"), "Run this in Grapevine's folder."
         + (status.encrypted ? " The new node also needs the cluster's encryption key." : ""));
     }
-    function showWarnings({ connectivity, isInMinority, majorities = [], problems = [] }) {
-      const lines = isInMinority
-        ? ["This node is in a minority: most members don't answer, so it waits to take locks."]
+    function showWarnings({ connectivity, majorities = [], problems = [] }) {
+      const lines = connectivity === "minority"
+        ? ["This node is in a minority: most members don't answer."]
         : [];
       if (connectivity === "searching") lines.push("This node still looks for its cluster.");
       // The problems of locks have lines with the current votes.
@@ -36,11 +36,11 @@ extension PageFiles {
       lines.push(...problems.filter(({ kind }) => !ofLocks.includes(kind))
         .map(problem => `${describe(problem)}; ${problem.fix}.`));
       for (const majority of majorities) {
-        const { ring, election, state, majorityOf, votes, needed, mistakes, warnings } = majority;
+        const { ring, election, state, voters, votes, needed, mistakes, warnings } = majority;
         const name = election == null ? `Ring ${ring}` : `Election ${election}`;
         if (state !== "reached") {
           lines.push(`${name}: this node has no majority${state === "starting" ? " yet" : ""} `
-            + `(${votes} of ${majorityOf} votes, ${needed} needed).`);
+            + `(${votes} of ${voters} votes, ${needed} needed).`);
         }
         lines.push(...[...mistakes, ...warnings]
           .map(({ reason, fix }) => `${name}: ${reason}; ${fix}.`));

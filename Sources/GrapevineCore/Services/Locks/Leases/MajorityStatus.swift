@@ -1,4 +1,4 @@
-/// The state of this node in a majority ring, for logs, metrics and the status page.
+/// The state of this node in a ring of the engine's locks, for logs, metrics and the status page.
 package struct MajorityStatus: Sendable, Hashable {
   package enum State: String, Sendable {
     /// The node has only just entered the ring, and has had no lease yet.
@@ -27,16 +27,49 @@ package struct MajorityStatus: Sendable, Hashable {
   /// The ring's prefix.
   package let ring: String
   package let state: State
-  /// This node's `majorityOf`.
-  package let size: Int
+  /// This node's `majorityOf`; nil for default locks.
+  package var majorityOf: Int?
+  package var voterCount: Int = 0
   /// The number of votes in the latest round.
   package let voteCount: Int
   /// The number of votes that a round needs.
-  package let quorum: Int
-  package let mistakes: [Mistake]
-  package let crowdedZone: CrowdedZone?
+  package var quorum: Int = 0
+  package var mistakes: [Mistake] = []
+  package var crowdedZone: CrowdedZone?
+  /// Why default locks have no lease; nil unless the state is `missing`.
+  package var obstacle: Obstacle?
+  /// Whether `minorityWait` is over, so that the node takes locks without a lease.
+  package var goesOn: Bool = false
   /// Whether the latest round has failed, or can no longer succeed.
   let isAtRisk: Bool
+}
+
+extension MajorityStatus {
+  package enum Obstacle: Sendable, Hashable {
+    case missingVoters([String])
+    case searching
+    case minority
+    /// Enough voters answer, but too late.
+    case delay
+
+    package var reason: String {
+      switch self {
+      case .missingVoters(let names): "these voters don't answer: \(names.joined(separator: ", "))"
+      case .searching: "the node hasn't found its cluster"
+      case .minority: "too many members don't answer"
+      case .delay: "the votes have come too late"
+      }
+    }
+
+    package var fix: String {
+      switch self {
+      case .missingVoters, .minority:
+        "restore their hosts or the network; if they are gone for good, run `grapevine recover`"
+      case .searching: "start most of its seeds, or correct them; the first node must list itself"
+      case .delay: "find out why the process was paused, or why the network is slow"
+      }
+    }
+  }
 }
 
 extension MajorityStatus.Mistake: CustomStringConvertible {

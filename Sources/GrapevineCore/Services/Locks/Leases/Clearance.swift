@@ -1,4 +1,4 @@
-/// The additional condition of a claim in a majority ring: every listed member must agree.
+/// The additional condition of a claim under a lease: every listed member must agree.
 struct Clearance: Sendable {
   /// The number of the first round that starts after the claim.
   private let round: Int
@@ -26,7 +26,7 @@ struct Clearance: Sendable {
     case .failed(let number): return number == round
     case .renewed(let number, _) where number < round: return false
     case .renewed(_, let listed):
-      if awaited == nil { (awaited, agreed) = (listed.filter { !agreed.contains($0) }, []) }
+      if awaited == nil { (awaited, agreed) = (listed.subtracting(agreed).sorted(), []) }
       if Mutation.majorityKeepsEpoch.isEnabled { awaited?.removeAll { !listed.contains($0) } }
       // A member whose lease has ended may have held the lock under a higher epoch.
       return awaited?.allSatisfy(listed.contains) == false

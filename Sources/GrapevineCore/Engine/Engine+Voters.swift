@@ -1,0 +1,46 @@
+// Connects the roster to the seeds and the streams, and lets an operator replace it.
+extension Engine {
+  /// The voters that this node knows of.
+  package var roster: Roster? { locks.voting.roster }
+
+  /// The names of the voters that ``abandonMissingVoters(now:)`` gave up; nil while it runs.
+  package var abandonedVoters: [String]? {
+    locks.voting.canvass.isForced ? nil : locks.voting.canvass.abandoned
+  }
+
+  /// Founds a roster among the live members, unless one of them has a lease or can get one.
+  ///
+  /// A `peerChanged` event follows.
+  package mutating func abandonMissingVoters(now: Instant) {
+    tick(now)
+    guard node.phase == .active else { return }
+    (locks.voting.canvass.isForced, locks.voting.canvass.abandoned) = (true, [])
+    locks.voting.setAwake(true, node)
+    locks.voting.canvass.cancel(nextAt: node.clock)
+    locks.followVoting(&node)
+  }
+
+  /// Takes ``abandonMissingVoters(now:)`` back, unless it has founded a roster.
+  package mutating func keepMissingVoters() { locks.voting.canvass.isForced = false }
+
+  mutating func reviewVoters() {
+    let (ended, probes) = locks.reviewVoters(&node)
+    ask([probes])
+    for key in ended { endVoter(key) }
+    guard locks.wantsLease || locks.voting.isVoter(node) else { return }
+    // A seed that has just started must hear of this cluster before it founds a roster of its own.
+    heartbeats.callMissingSeeds(&node)
+    if locks.voting.isVoter(node) { joins.joining.lookUpMissingSeeds(node) }
+  }
+
+  mutating func handleVoterCheck(_ outcome: Result<MemberKey, JoinFailure>, on stream: StreamID) {
+    if let key = locks.voting.records.handle(outcome, of: stream, node) { endVoter(key) }
+  }
+
+  private mutating func endVoter(_ key: MemberKey) {
+    minority.recordEnd(of: key)
+    reviewConnectivity()
+    locks.voting.recordEnd(of: key, node)
+    locks.followVoting(&node)
+  }
+}

@@ -1,0 +1,115 @@
+/// What this node knows of each voter, for longer than the member table does.
+struct VoterRecords: Sendable {
+  private enum Fate: Sendable, Comparable {
+    case unknown
+    /// Another member says that the voter's process has ended.
+    case reported
+    case ended
+    case countedOut
+  }
+
+  private struct Record: Sendable {
+    let key: MemberKey
+    /// Nil if this node has never known the voter as a member.
+    var member: (name: String, endpoint: Endpoint)?
+    var fate: Fate = .unknown
+    /// When the voter's liveness connection was closed cleanly.
+    var closedAt: Instant?
+    var check: StreamID?
+  }
+
+  /// In the order of ``Roster/voters``.
+  private var records: [Record] = []
+
+  var voters: [MemberKey] { records.map(\.key) }
+
+  /// The value of ``Vote/endedVoters``.
+  var reports: UInt64 { records.reversed().reduce(0) { $0 << 1 | ($1.fate > .unknown ? 1 : 0) } }
+
+  func contains(_ key: MemberKey) -> Bool { index(of: key) != nil }
+  func hasEnded(_ key: MemberKey) -> Bool { index(of: key).map { records[$0].fate } != .unknown }
+  func isCountedOut(_ key: MemberKey) -> Bool {
+    index(of: key).map { records[$0].fate } == .countedOut
+  }
+  func name(of key: MemberKey) -> String? { index(of: key).flatMap { records[$0].member?.name } }
+
+  private func index(of key: MemberKey) -> Int? { records.firstIndex { $0.key == key } }
+
+  /// Takes the roster's voters, and what the member table says of them.
+  mutating func follow(_ voters: [MemberKey], _ node: borrowing LocalNode) {
+    records = voters.map { key in index(of: key).map { records[$0] } ?? Record(key: key) }
+    for index in records.indices {
+      guard let slot = node.members.slot(of: records[index].key) else { continue }
+      records[index].member = (
+        node.members.id(inSlot: slot).name, node.members.endpoint(inSlot: slot)
+      )
+      if node.members.status(slot).state == .left { recordEnd(of: records[index].key) }
+    }
+  }
+
+  mutating func recordEnd(of key: MemberKey) {
+    if let index = index(of: key) { records[index].fate = max(records[index].fate, .ended) }
+  }
+
+  mutating func recordReports(_ bits: UInt64) {
+    for index in records.indices where bits >> index & 1 == 1 {
+      records[index].fate = max(records[index].fate, .reported)
+    }
+  }
+
+  mutating func recordClose(by key: MemberKey, now: Instant) {
+    if let index = index(of: key) { records[index].closedAt = now }
+  }
+
+  /// Counts out the voters whose end this node has seen, and returns whether there were any.
+  mutating func countOut() -> Bool {
+    let indices = records.indices.filter { records[$0].fate == .ended }
+    for index in indices { records[index].fate = .countedOut }
+    return !indices.isEmpty
+  }
+
+  /// Returns the voters that have stayed silent since their connections closed.
+  ///
+  /// A container's network can vanish with its process, so that no exit check succeeds.
+  mutating func takeSilentAfterClose(_ node: borrowing LocalNode) -> [MemberKey] {
+    records.indices.compactMap { index in
+      guard let time = records[index].closedAt, node.clock.since(time) >= node.responseTimeout
+      else { return nil }
+      records[index].closedAt = nil
+      let heardAt = node.members.slot(of: records[index].key).map(node.members.heardAt)
+      return heardAt ?? .zero < time.advanced(by: node.responseTimeout.half)
+        ? records[index].key : nil
+    }
+  }
+
+  /// Dials the missing voters on whose hosts a member runs.
+  ///
+  /// On any other host, a refusal may come from a firewall.
+  mutating func checkMissing(_ node: inout LocalNode) {
+    for index in records.indices where records[index].fate == .unknown {
+      guard records[index].check == nil, !node.members.isLive(records[index].key),
+        let endpoint = records[index].member?.endpoint,
+        node.streams.outboundCount < node.configuration.joinStreamLimit,
+        node.liveEndpoints.contains(where: { $0.with(port: endpoint.port) == endpoint })
+      else { continue }
+      let deadline = node.clock.advanced(by: 2 * node.responseTimeout)
+      records[index].check = node.open(.ping, to: endpoint, for: .voterCheck, deadline: deadline)
+    }
+  }
+
+  /// Takes the result of a dial, and returns the voter if it shows that its process has ended.
+  mutating func handle(
+    _ outcome: Result<MemberKey, JoinFailure>,
+    of stream: StreamID,
+    _ node: borrowing LocalNode
+  ) -> MemberKey? {
+    guard let index = records.firstIndex(where: { $0.check == stream }) else { return nil }
+    records[index].check = nil
+    let key = records[index].key
+    return switch outcome {
+    case .success(let other) where other != key: key
+    case .failure(.refused) where node.configuration.fastDetection: key
+    case .success, .failure: nil
+    }
+  }
+}
