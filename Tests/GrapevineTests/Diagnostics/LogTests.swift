@@ -115,7 +115,10 @@ import Testing
     try await eventually("it is listed") { sealed.problems.map(\.subject) == ["127.0.0.1"] }
     let told = sink.records.filter { $0.message == "refused a packet" }
     #expect(told.allSatisfy { $0.level == .warning && $0.fields.first?.value == "plain" })
-    #expect(sink.records.filter { $0.level == .warning }.map(\.fields.last?.value) == ["127.0.0.1"])
+    let warnings = sink.records.filter {
+      $0.level == .warning && $0.fields.last?.name != "duration"
+    }
+    #expect(warnings.map(\.fields.last?.value) == ["127.0.0.1"])
     #expect(sink.records.first?.fields.last?.value == "require")
     #expect(plain.memberCount == 1)
   }
