@@ -256,6 +256,16 @@ import Testing
     #expect(ring.holders == [0] && ring.status(at: 2).obstacle == .searching)
   }
 
+  @Test func `nodes found no cluster while a member that they know waits for its seeds`() throws {
+    let ring = try SimulatedRing(count: 0)
+    ring.simulation.start(ring.simulation.add(name: "node-0"), seeds: ["unknown.test"])
+    for node in 1...2 {
+      try ring.add(seeds: [node - 1])
+      try ring.claim(at: node, for: 10)
+    }
+    #expect(ring.holders == [] && ring.connectivity(at: 2) == .searching)
+  }
+
   @Test func `the only seed hears of the holder when it returns after a long time`() throws {
     let ring = try SimulatedRing(count: 3)
     try ring.claim(at: 1)

@@ -86,13 +86,16 @@ struct SeedSearch: Sendable {
   /// - Returns: When to call this again.
   mutating func advance(_ seeds: SeedList, _ node: inout LocalNode) -> Instant {
     guard isActive, node.phase == .active else { return .never }
-    let peers = isolations(node)
-    if peers.contains(nil) {
+    // Nodes may list only each other as seeds. Any one of them may be waiting for a further seed.
+    func isUnopposed() -> Bool {
+      let peers = node.livePeers.filter { node.members.slot(of: $0).map(node.isVisitor) == false }
+      let heard = hellos.filter { peers.contains($0.peer) }.map(\.isolation)
+      return heard.count >= max(1, min(peers.count, Self.helloLimit / 2))
+        && (heard + [isolation(seeds, node)]).allSatisfy { $0 == .unopposed }
+    }
+    if isolations(node).contains(nil) {
       (phase, hellos) = (.joined, [])
-    } else if obstacle(seeds, node) == nil
-      // Nodes may list only each other as seeds.
-      || !peers.isEmpty && (peers + [isolation(seeds, node)]).allSatisfy({ $0 == .unopposed })
-    {
+    } else if obstacle(seeds, node) == nil || isUnopposed() {
       (phase, hellos) = (.founded, [])
     } else if node.livePeerCount > 0 {
       if node.clock >= nextPingAt { ping(&node) }
@@ -105,15 +108,16 @@ struct SeedSearch: Sendable {
     hellos.filter { node.members.isLive($0.peer) }.map(\.isolation)
   }
 
-  /// Exchanges hellos with a random peer, or with the one whose last hello is the oldest.
+  /// Exchanges hellos with a random peer, or with one whose hello is missing or the oldest.
   private mutating func ping(_ node: inout LocalNode) {
     let limit =
       node.configuration.stopsInMinority || isAwaited
       ? Self.pingGapLimit.stopped : Self.pingGapLimit.working
     let gap = min(node.clock.since(node.startedAt).eighth, limit * node.interval)
     nextPingAt = node.clock.advanced(by: max(gap, node.interval.half))
-    let oldest = hellos.first { node.members.isLive($0.peer) }.flatMap {
-      node.members.slot(of: $0.peer)
+    let unheard = node.livePeers.first { peer in !hellos.contains { $0.peer == peer } }
+    let oldest = (unheard ?? hellos.first { node.members.isLive($0.peer) }?.peer).flatMap {
+      node.members.slot(of: $0)
     }
     guard node.streams.outboundCount < node.configuration.joinStreamLimit,
       let slot = (node.random.chance(1, outOf: 2) ? oldest : nil) ?? node.anyLiveMember()
