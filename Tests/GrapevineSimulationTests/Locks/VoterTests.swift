@@ -64,6 +64,17 @@ import Testing
     #expect(ring.holders == [0])
   }
 
+  @Test func `two of four voters go on if the first has left, and one is cut off`() throws {
+    let ring = try SimulatedRing(count: 4)
+    let voters = ring.voters(at: 0)[0]
+    try ring.claim(at: voters[3])
+    ring.simulation.leave(voters[0])
+    try ring.run(0.1)
+    ring.simulation.isolate([voters[1]])
+    try ring.run(20)
+    #expect(ring.holders == [voters[3]])
+  }
+
   @Test(arguments: [2, 3]) func `a pair gets one warning`(count: Int) throws {
     let ring = try SimulatedRing(count: count)
     try ring.run(30)

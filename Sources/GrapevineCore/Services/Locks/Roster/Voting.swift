@@ -185,7 +185,7 @@ extension Voting {
     if Mutation.rosterSkipsOldSet.isEnabled { sets = sets.suffix(1) }
     if Mutation.rosterSkipsNewSet.isEnabled { sets = sets.prefix(1) }
     let short = sets.filter { !$0.hasMajority(round.voters) }
-    guard short.allSatisfy({ isUnanimous($0, round.voters) }) else { return nil }
+    guard short.allSatisfy({ agreesWithoutEnded($0, round.voters) }) else { return nil }
     if !short.isEmpty { lease.round?.listed.formUnion(inherited.map(\.key)) }
     if lease.term == nil { epochFloor = highestEpoch }
     canvass.cancel(nextAt: .never)
@@ -197,13 +197,16 @@ extension Voting {
     return outcome
   }
 
-  /// Returns whether all voters of a set have voted, except for those that are counted out.
-  private func isUnanimous(_ set: Roster.VoterSet, _ votes: [MemberKey]) -> Bool {
+  /// Returns whether a set agrees, given the voters that are counted out.
+  private func agreesWithoutEnded(_ set: Roster.VoterSet, _ votes: [MemberKey]) -> Bool {
     let rest = set.voters.filter { !records.isCountedOut($0) }
     // A set that has no voter left has agreed to its successor.
     guard !rest.isEmpty else { return change.confirmed.map { set < $0 } == true }
     let count = rest.count(where: votes.contains)
-    return count == rest.count || Mutation.rosterTrustsRest.isEnabled && 2 * count >= rest.count
+    // Only with the first voter could the other half agree.
+    let winsTie = 2 * count == set.voters.count && records.isCountedOut(set.voters[0])
+    return count == rest.count || winsTie
+      || Mutation.rosterTrustsRest.isEnabled && 2 * count >= rest.count
   }
 }
 
