@@ -129,8 +129,8 @@ import Testing
   @Test func `a leaving node reports which members it notified and which acknowledged`()
     async throws
   {
-    // The long interval keeps the killed node from being declared down before the others leave.
-    let options = ["--bind=127.0.0.1:0", "--interval=10s"]
+    // These options keep the killed node from being declared down before the others leave.
+    let options = ["--bind=127.0.0.1:0", "--interval=10s", "--no-fast-detection"]
     let one = try NodeTerminal(options + ["--json", "--name=web-1"])
     let address = try await address(of: one)
     let two = try NodeTerminal(options + ["--name=web-2", "--join=\(address)"])
