@@ -30,7 +30,8 @@ struct OpenRequest: Sendable {
   }
 
   func run(until now: Instant) -> HandlerRun {
-    HandlerRun(concurrency: concurrency, time: now.since(startedAt), timeout: job.call.timeout)
+    let (wait, time) = (startedAt.since(job.call.receivedAt), now.since(startedAt))
+    return HandlerRun(concurrency: concurrency, wait: wait, time: time, timeout: job.call.timeout)
   }
 }
 

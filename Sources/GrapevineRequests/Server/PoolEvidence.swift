@@ -24,8 +24,10 @@ struct PoolEvidence: Sendable {
     if run.isQuick { lastQuickStart = max(lastQuickStart, now - run.time) }
     // A much quicker handler may not have used the queue.
     guard run.time >= run.timeout.quarter else { return }
-    if run.isQuick { baseline = run.concurrency }
-    let isSlow = run.time > run.timeout / 3 * 2 && run.concurrency > baseline ?? .max
+    // Once calls wait for their places too, only the quicker handlers can still return in time.
+    let time = now < isSlowUntil ? run.wait + run.time : run.time
+    let isSlow = time > run.timeout / 3 * 2 && run.concurrency > baseline ?? .max
+    if run.isQuick, !isSlow { baseline = run.concurrency }
     (isSlowUntil, timeoutCount) = (isSlow ? now.advanced(by: 2 * run.timeout) : .zero, 0)
   }
 
@@ -48,6 +50,8 @@ struct PoolEvidence: Sendable {
 struct HandlerRun {
   /// The number of other handlers that were working at the start.
   let concurrency: Int
+  /// How long the call has waited before the start.
+  let wait: TimeAmount
   let time: TimeAmount
   let timeout: TimeAmount
 
