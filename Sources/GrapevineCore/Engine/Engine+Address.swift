@@ -7,7 +7,8 @@ extension Engine {
     guard node.phase == .active, endpoint != node.endpoint, incarnation < .max - 1 else { return }
     heartbeats.removeSeeds { $0 == endpoint }
     // An address change needs a new incarnation, unless no peer knows this node yet.
-    let isKnown = names.isAccepted || node.members.count > 1
+    let hasSentHello = node.streams.contains { !$0.isInbound && $0.phase != .connecting }
+    let isKnown = hasSentHello || names.isAccepted || node.members.count > 1
     node.members.update(node.slot) {
       $0.endpoint = endpoint
       if isKnown { $0.status = MemberStatus(incarnation: incarnation + 1) }

@@ -120,6 +120,12 @@ extension Engine {
     }
     node.streams.close(session.id, .finish)
     let join = joins.index(of: session.owner.joinTicket)
+    if holder == node.id, claim.endpoint == node.endpoint, claim.status.state == .alive {
+      // The holder is this node, which has moved since its hello.
+      let time = node.clock.advanced(by: node.randomRetryDelay)
+      if let join { joins.retry(join, at: time, wasAnswered: true) }
+      return
+    }
     if names.isEstablished(node), holder.generation < node.id.generation {
       // This node is already a member. Ping the holder, so that it checks the conflict and yields.
       if node.streams.outboundCount < node.configuration.outboundStreamLimit,

@@ -63,6 +63,24 @@ import Testing
     #expect(ends.map(\.at) == [tenths])
   }
 
+  @Test(arguments: [false, true])
+  func `a node that changes its address between two hellos is no rival of itself`(
+    isFirstLate: Bool
+  ) throws {
+    let simulation = Simulation(seed: 1, checking: .limits)
+    for name in ["seed", "new"] { simulation.add(name: name) }
+    let (real, other) = (simulation.endpoint(of: 1), simulation.endpoint(of: 1).with(port: 9))
+    if isFirstLate { simulation.mutate(1) { $0.move(to: other, now: $1) } }
+    simulation.setLink(from: 1, to: 0, LinkRule(latency: .fixed(.milliseconds(100))))
+    simulation.join(1, to: 0)
+    try simulation.run(for: .milliseconds(150))
+    if isFirstLate { simulation.setLinks(of: 1, nil) }
+    simulation.mutate(1) { $0.move(to: isFirstLate ? real : other, now: $1) }
+    simulation.join(1, to: 0)
+    try simulation.run(for: .seconds(1))
+    #expect(simulation.isMember(1))
+  }
+
   @Test func `rounds back off while alone, and hurry when the last peer goes`() throws {
     simulation.start(0, seeds: ["seeds.test"])
     try simulation.run(for: .seconds(40))
