@@ -200,6 +200,18 @@ import Testing
     try simulation.requireConvergence(within: .seconds(10))
   }
 
+  @Test func `a leaving node asks three members to acknowledge, and all learn of it`() throws {
+    let simulation = Simulation.cluster(6, seed: 59)
+    try simulation.requireConvergence(within: .seconds(10))
+    simulation.leave(5)
+    try simulation.run(for: .seconds(1))
+    let counts = simulation.events(of: 5).compactMap {
+      if case .leaveFinished(let asked, _) = $0.event { asked.count } else { nil }
+    }
+    #expect(counts == [3])
+    #expect((0..<5).allSatisfy { simulation.member(named: "node-5", at: $0)?.hasLeft == true })
+  }
+
   /// The notified members may have crashed too recently for anyone to have noticed.
   @Test func `a leave waits for unresponsive members no longer than the stream timeout`() throws {
     let simulation = Simulation.cluster(4, seed: 59)

@@ -25,15 +25,6 @@ import Testing
     #expect(nodes[0].liveMemberCount == 2)
   }
 
-  @Test func `A leaving node asks at most three members to acknowledge`() async throws {
-    let nodes = try await makeCluster("a", "b", "c", "d", "e")
-    let report = try await nodes[4].leave()
-    #expect(report.asked.count == 3)
-    try await eventually("all know") {
-      nodes[0...3].allSatisfy { $0.member(named: "e")?.hasLeft == true }
-    }
-  }
-
   @Test func `Leaving twice returns the same report`() async throws {
     let nodes = try await makeCluster("a", "b")
     async let first = nodes[1].leave()
