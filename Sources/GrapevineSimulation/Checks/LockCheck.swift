@@ -40,10 +40,10 @@ extension Simulation {
   /// Returns the nodes that hold a lock, including paused nodes that would hold it if resumed now.
   package func holders(of id: LockID) -> [Int] {
     nodes.indices.filter { node in
-      guard nodes[node].state.isAlive, let epoch = nodes[node].engine.lockEpoch(of: id) else {
-        return false
-      }
-      return nodes[node].engine.holds(id, epoch: epoch, now: clockReading(of: node))
+      nodes[node].state.isAlive
+        && read(node) { engine, now in
+          engine.lockEpoch(of: id).map { engine.holds(id, epoch: $0, now: now) } == true
+        }
     }
   }
 }
