@@ -40,7 +40,7 @@ def roll_out_without_dns(work):
     old, end = set(work.pods), time.monotonic() + 40
     work.run("rollout", "restart", work.name)
     work.wait("a new pod", lambda: time.monotonic() > end and any(
-        pod not in old and "doesn't resolve" in text for _, pod, text in work.lines() if pod in work.pods))
+        pod not in old and "does not resolve" in text for _, pod, text in work.lines() if pod in work.pods))
     assert [is_ready for pod, is_ready in work.pods.items() if pod not in old] == [False], work.pods
     assert sum(work.pods.values()) >= 2, work.pods
     expect_leader(work)
@@ -66,7 +66,7 @@ def run_round(work, manifest, is_last):
         roll_out_without_dns(work)
         report += "; without DNS, a rollout stops"
     assert not work.lines("failed")[failed:], work.lines("failed")[failed:]
-    assert not [line for line in work.lines() if "two holders" in line[2]], "too many voters"
+    assert not [line for line in work.lines() if "may get two holders" in line[2]], "too many voters"
     answered = len(work.lines("answered")) - answered
     assert answered > 0 or manifest == "lead", "no request was made"
     print(f"{report}; {answered} requests in rollouts, none failed; one leader", flush=True)

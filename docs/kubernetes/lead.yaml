@@ -45,6 +45,8 @@ spec:
             - --label=$(POD_NAMESPACE)/cron
             - --bind=:7000
             - --join=cron-gossip:7000
+            # A new service's name can take half a minute to resolve.
+            - --join-timeout=10m
             - --status-page=metrics
             - cron
             - --

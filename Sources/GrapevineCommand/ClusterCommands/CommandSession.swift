@@ -26,12 +26,14 @@ struct CommandSession: Sendable {
       options.node.joinAddresses = [AddressArgument.withPort(":7000")]
     }
     let node = try options.node.start(keys: keys, logSink: logSink)
-    if !isCandidate { node.becomeVisitor() }
+    // A rollout must not replace the leader with candidates that haven't found the cluster.
+    if isCandidate { node.awaitWork(hasStarted: false) } else { node.becomeVisitor() }
     let session = CommandSession(node: node, options: options)
     defer { session.node.close() }
     let reloader = keys.map { KeyReloader($0, on: node) }
     return try signals.run(for: job, reload: reloader?.handleSignal) {
       try await session.join(heedsRefusals: isCandidate)
+      if isCandidate { node.awaitWork(hasStarted: true) }
       return try await body(session)
     } willStop: {
       // Stop voting now, since a replacement may start while `body` is still stopping.
