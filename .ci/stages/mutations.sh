@@ -53,8 +53,7 @@ declare -A promises=(
   [majority-needs-half]=exclusion [majority-lists-nobody]=exclusion
   [majority-forgets-early]=exclusion [majority-trusts-down]=exclusion
   [majority-keeps-claim]=exclusion [majority-skips-stop]=exclusion [majority-never-probes]=progress
-  [roster-skips-old-set]=exclusion [roster-skips-new-set]=exclusion [roster-trusts-rest]=exclusion
-  [roster-drops-at-once]=exclusion
+  [roster-skips-old-set]=exclusion [roster-trusts-rest]=exclusion
   [message-waits-for-slowest]=delay [message-ignores-congestion]=traffic
   [service-sheds-slow-calls]=harmlessness [service-never-sheds]=capacity [service-repeats-calls]=once
   [service-denies-timeouts]=honesty [service-outlasts-unload]=unload [service-skips-drain]=moves
@@ -68,6 +67,8 @@ declare -A directed=(
   [lock-ignores-minority]='a minority founds no' [seeds-may-be-silent]='boots while it is cut off'
   [roster-ignores-tie]='first voter of a pair' [roster-drops-epoch]='knew a fast clock'
   [roster-counts-out-late]='count out voters that' [roster-skips-listed]='only a killed voter'
+  [roster-skips-new-set]='only the old voters' [roster-drops-at-once]='only the old voters'
+  [roster-skips-claimants]='only just told' [roster-founds-at-once]='hosts have returned'
 )
 
 # Some check must notice the mutation $1.

@@ -237,6 +237,7 @@ extension NodeHub {
     messages.end()
     views.end()
     leaveWaiters.wake()
+    leaseWaiters.wake()
   }
 }
 

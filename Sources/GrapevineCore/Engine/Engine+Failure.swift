@@ -28,7 +28,7 @@ extension Engine {
   /// crash.
   mutating func handleLivenessClose(_ closure: StreamClosure, on id: StreamID) {
     guard let key = liveness.handleClose(closure, of: id, &node) else { return }
-    locks.voting.records.recordClose(by: key, now: node.clock)
+    if locks.isInUse { locks.voting.records.recordClose(by: key, now: node.clock) }
     guard detector.handleExit(of: key, &node) else { return }
     // Members with locks check for themselves, and would only lose time by waiting for this node.
     guard locks.isInUse || !detector.exits.holdMark(about: key, node) else { return }

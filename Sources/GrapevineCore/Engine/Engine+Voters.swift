@@ -3,6 +3,11 @@ extension Engine {
   /// The voters that this node knows of.
   package var roster: Roster? { locks.voting.roster }
 
+  /// Whether the others would have to found a new roster if this node left now.
+  ///
+  /// That ends with a `leaseRenewed` event, once the node has announced that it is leaving.
+  package var isLastVoter: Bool { roster != nil && locks.voting.isLastVoter(node) }
+
   /// The names of the voters that ``abandonMissingVoters(now:)`` gave up; nil while it runs.
   package var abandonedVoters: [String]? {
     locks.voting.canvass.isForced ? nil : locks.voting.canvass.abandoned

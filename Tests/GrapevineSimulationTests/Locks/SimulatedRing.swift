@@ -31,11 +31,12 @@ struct SimulatedRing {
     try self.init(Array(repeating: nil, count: count), configure)
   }
 
-  func enter(_ node: Int, majorityOf size: Int? = nil) throws {
+  func enter(_ node: Int, _ other: LockScope? = nil, majorityOf size: Int? = nil) throws {
     var header = RingAnnouncement.Header(rules: 0, isReady: true)
     header.usesMajority = size != nil
     let value = RingAnnouncement(header, locks: []).encoded(sizeLimit: 100)
     let terms = RingTerms(drain: .seconds(10), majorityOf: size)
+    let scope = other ?? scope
     try simulation.mutate(node) { try $0.joinRing(scope, terms, announcing: value, now: $1) }
   }
 
@@ -45,6 +46,13 @@ struct SimulatedRing {
     let node = simulation.add(name: "node-\(simulation.nodeIndices.count)", generation: generation)
     simulation.start(node, seeds: seeds.map { "\(simulation.endpoint(of: $0))" })
     if !isAgent { try enter(node) }
+    return node
+  }
+
+  /// Starts a node that never votes.
+  func addVisitor(seeds: [Int]) throws -> Int {
+    let node = try add(seeds: seeds, isAgent: true)
+    simulation.mutate(node) { $0.becomeVisitor(now: $1) }
     return node
   }
 
@@ -79,6 +87,10 @@ struct SimulatedRing {
 
   func epoch(at node: Int) -> LockEpoch? {
     simulation.read(node) { engine, _ in engine.lockEpoch(of: Self.lock) }
+  }
+
+  func leaseTerm(at node: Int) -> Range<Instant>? {
+    simulation.read(node) { engine, _ in engine.leaseTerm(in: scope.id) }
   }
 
   func status(at node: Int) -> MajorityStatus {

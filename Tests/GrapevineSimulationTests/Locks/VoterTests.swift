@@ -199,8 +199,7 @@ import Testing
   @Test func `a claim waits for a holder that only a killed voter has listed`() throws {
     let ring = try SimulatedRing(count: 2)
     let (first, second) = (ring.voters(at: 0)[0][0], ring.voters(at: 0)[0][1])
-    let holder = try ring.add(seeds: [first], isAgent: true)
-    ring.simulation.mutate(holder) { $0.becomeVisitor(now: $1) }
+    let holder = try ring.addVisitor(seeds: [first])
     try ring.enter(holder)
     try ring.claim(at: holder, for: 3)
     ring.simulation.partition([holder], from: [second])
@@ -209,6 +208,95 @@ import Testing
     ring.simulation.crash(first, .process)
     try ring.claim(at: second, for: 5)
     #expect(ring.holders == [second])
+  }
+
+  @Test func `a claim waits for a holder that its node has only just told "free"`() throws {
+    let ring = try SimulatedRing(count: 0)
+    for node in 0...1 { try ring.add(seeds: node == 0 ? [] : [0], isAgent: true) }
+    let (claimant, holder) = (try ring.addVisitor(seeds: [0]), try ring.addVisitor(seeds: [0]))
+    try ring.enter(claimant)
+    try ring.run(10)
+    let voters = ring.voters(at: claimant)[0]
+    ring.simulation.partition([holder], from: [voters[1]])
+    let term = ring.leaseTerm(at: claimant)
+    while ring.leaseTerm(at: claimant) == term { try ring.run(0.01) }
+    // The claimant sees no announcement of the holder in its own ring.
+    let other = LockScope(prefix: "other")
+    try ring.enter(holder, other)
+    ring.simulation.mutate(holder) { $0.claimLock(SimulatedRing.lock, in: other.id, now: $1) }
+    try ring.run(0.1)
+    #expect(ring.holders == [holder])
+    ring.simulation.isolate([holder])
+    ring.simulation.crash(voters[0], .process)
+    try ring.claim(at: claimant, for: 5)
+    #expect(ring.holders == [claimant])
+  }
+
+  @Test func `a holder that reaches only the old voters stops before the new ones go on`() throws {
+    let ring = try SimulatedRing(count: 1)
+    let holder = try ring.addVisitor(seeds: [0])
+    try ring.enter(holder)
+    try ring.claim(at: holder, for: 3)
+    #expect(ring.holders == [holder])
+    let new = [try ring.add(seeds: [0]), try ring.add(seeds: [0])]
+    ring.simulation.partition([holder], from: new)
+    for _ in 0..<1_000 where ring.voters(at: new[0]).map(\.count) != [3] { try ring.run(0.01) }
+    ring.simulation.isolate([0, holder])
+    try ring.claim(at: new[0], for: 10)
+    #expect(ring.holders == [new[0]])
+  }
+
+  @Test func `a voter that has left is dropped in time, although more keep leaving`() throws {
+    let ring = try SimulatedRing(count: 5)
+    for old in 0..<4 {
+      ring.simulation.leave(old)
+      try ring.run(1.1)
+    }
+    #expect(!ring.voters(at: 4).joined().contains(0))
+  }
+
+  @Test func `a newcomer keeps its lease while the old voters leave, and the last one waits`()
+    throws
+  {
+    let ring = try SimulatedRing(count: 3)
+    ring.simulation.leave(0)
+    try ring.run(0.6)
+    ring.simulation.crash(0, .process)
+    try ring.restart(0, seeds: [1, 2])
+    try ring.run(0.1)
+    let start = try #require(ring.leaseTerm(at: 0)).lowerBound
+    ring.simulation.leave(1)
+    try ring.simulation.mutate(2) { try $0.beginLeaving(now: $1) }
+    var isLast: Bool { ring.simulation.read(2) { engine, _ in engine.isLastVoter } }
+    try ring.claim(at: 0, for: 2)
+    #expect(isLast && ring.holders == [0])
+    try ring.run(3)
+    #expect(!isLast)
+    ring.simulation.leave(2)
+    try ring.run(5)
+    #expect(ring.holders == [0] && ring.leaseTerm(at: 0)?.lowerBound == start)
+  }
+
+  @Test(arguments: [0.3, 1]) func `a cluster finds a holder after a rollout that never waits`(
+    pace: Double
+  ) throws {
+    let ring = try SimulatedRing(count: 5)
+    for old in 0..<10 {
+      try ring.add(seeds: [old + 4])
+      try ring.run(pace)
+      ring.simulation.leave(old)
+    }
+    try ring.claim(at: 14, for: 8)
+    #expect(ring.holders == [14])
+  }
+
+  @Test(arguments: 0..<8) func `any one of eight leads after the others are killed`(last: Int)
+    throws
+  {
+    let ring = try SimulatedRing(count: 8)
+    for node in 0..<8 where node != last { ring.simulation.crash(node, .process) }
+    try ring.claim(at: last, for: 10)
+    #expect(ring.holders == [last])
   }
 
   @Test func `plain agents vote, mend the roster by themselves, and then fall silent`() throws {
@@ -233,107 +321,5 @@ import Testing
     ring.simulation.crash(63, .process)
     try ring.claim(at: 62, for: 0.05)
     #expect(ring.holders == [62])
-  }
-}
-
-/// Tests how a cluster gets its first roster, and a new one after it has lost too many voters.
-@Suite(.computing) struct FoundingTests {
-  @Test func `a cluster without locks has no roster, and asks nobody`() throws {
-    let simulation = Simulation.cluster(3, seed: 1)
-    try simulation.run(for: .seconds(10))
-    #expect(simulation.read(0) { engine, _ in engine.roster } == nil)
-    #expect(simulation.sum(\.requestsOut) == 0)
-  }
-
-  @Test func `a minority founds no roster`() throws {
-    let ring = try SimulatedRing(count: 0)
-    for node in 0..<3 { try ring.add(seeds: node == 0 ? [] : [0], isAgent: true) }
-    try ring.run(3)
-    ring.simulation.isolate([0])
-    for node in 0...1 {
-      try ring.enter(node)
-      try ring.claim(at: node, for: 50)
-    }
-    #expect(ring.holders == [1] && ring.status(at: 0).obstacle == .minority)
-  }
-
-  @Test func `a seed that boots while it is cut off takes no lock`() throws {
-    let ring = try SimulatedRing(count: 3)
-    try ring.claim(at: 0)
-    ring.simulation.crash(2)
-    ring.simulation.isolate([2])
-    try ring.restart(2, seeds: [0, 1, 2])
-    try ring.claim(at: 2, for: 30)
-    #expect(ring.holders == [0] && ring.status(at: 2).obstacle == .searching)
-  }
-
-  @Test func `nodes found no cluster while a member that they know waits for its seeds`() throws {
-    let ring = try SimulatedRing(count: 0)
-    ring.simulation.start(ring.simulation.add(name: "node-0"), seeds: ["unknown.test"])
-    for node in 1...2 {
-      try ring.add(seeds: [node - 1])
-      try ring.claim(at: node, for: 10)
-    }
-    #expect(ring.holders == [] && ring.connectivity(at: 2) == .searching)
-  }
-
-  @Test func `the only seed hears of the holder when it returns after a long time`() throws {
-    let ring = try SimulatedRing(count: 3)
-    try ring.claim(at: 1)
-    ring.simulation.leave(0)
-    try ring.run(2)
-    ring.simulation.crash(0, .process)
-    try ring.run(300)
-    try ring.restart(0, seeds: [0])
-    try ring.claim(at: 0, for: 20)
-    #expect(ring.holders == [1])
-  }
-
-  @Test func `a whole cluster restarts under higher epochs, although a clock is behind`() throws {
-    let ring = try SimulatedRing(count: 3)
-    try ring.claim(at: 0)
-    for node in 0..<3 { ring.simulation.crash(node, .process) }
-    for node in 0..<3 {
-      try ring.restart(node, seeds: [0, 1, 2], generation: node == 1 ? 1_001 : 9_000)
-    }
-    try ring.claim(at: 1, for: 3)
-    #expect(ring.holders == [1])
-  }
-
-  @Test(arguments: [true, false])
-  func `the cluster goes on when all missing hosts have returned`(isBothBack: Bool) throws {
-    let ring = try SimulatedRing(count: 3)
-    for node in 1...2 { ring.simulation.crash(node) }
-    try ring.claim(at: 0, for: 100)
-    #expect(ring.holders == [])
-    for node in isBothBack ? [1, 2] : [1] { try ring.restart(node, seeds: [0]) }
-    try ring.run(10)
-    #expect(ring.holders == (isBothBack ? [0] : []))
-  }
-
-  @Test(arguments: [[2], [1, 2]])
-  func `the operator gives up missing voters only if they block the locks`(dead: [Int]) throws {
-    let ring = try SimulatedRing(count: 3)
-    for node in dead { ring.simulation.crash(node) }
-    let new = try ring.add(seeds: [0])
-    try ring.claim(at: new, for: 20)
-    #expect(ring.holders == (dead.count == 1 ? [new] : []))
-    ring.simulation.mutate(0) { $0.abandonMissingVoters(now: $1) }
-    try ring.run(2)
-    let names = ring.simulation.read(0) { engine, _ in engine.abandonedVoters }
-    #expect(ring.holders == [new] && names == (dead.count == 1 ? [] : ["node-1", "node-2"]))
-  }
-
-  @Test func `two clusters that meet end with one roster and one holder`() throws {
-    let ring = try SimulatedRing(count: 2)
-    ring.simulation.checksLocks = false
-    try ring.add(seeds: [try ring.add(seeds: [])])
-    for node in [0, 3] { try ring.claim(at: node, for: 5) }
-    #expect(ring.holders == [0, 3])
-    ring.simulation.join(2, to: 1)
-    try ring.run(1)
-    #expect(ring.holders.count <= 1)
-    for node in [0, 3] { try ring.claim(at: node, for: 10) }
-    #expect(ring.holders.count == 1 && ring.voters(at: 0) == ring.voters(at: 3))
   }
 }

@@ -99,9 +99,12 @@ extension IslandTrial {
   private func cut(_ few: [SimulatedHost], from most: [SimulatedHost]) throws(Violation) {
     report.splits += 1
     simulation.isolate(few.flatMap(\.nodes))
+    // One side has most of the voters, but the other may have most of those that they replace.
+    let isChanging = hosts.flatMap(\.nodes).contains {
+      simulation.read($0) { engine, _ in engine.roster?.sets.count ?? 0 } > 1
+    }
     try checkIsland(few, is: .minority)
-    // One side has most of the voters.
-    try wait("no side has a leader") { !leaders.isEmpty }
+    try wait("no side has a leader") { isChanging || !leaders.isEmpty }
     simulation.healAll()
   }
 

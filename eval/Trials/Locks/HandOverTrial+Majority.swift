@@ -27,18 +27,23 @@ extension HandOverTrial {
     try settle()
   }
 
+  /// Returns whether `nodes` are most of the voters of each set that the `askers` know.
+  func hasVoters(_ nodes: [Int], for askers: [Int]) -> Bool {
+    let keys = nodes.map { simulation.read($0) { engine, _ in engine.ownKey } }
+    let sets = askers.flatMap { simulation.read($0) { engine, _ in engine.roster?.sets ?? [] } }
+    return !sets.isEmpty
+      && sets.allSatisfy { 2 * $0.voters.count(where: keys.contains) > $0.voters.count }
+  }
+
   /// Runs the operator's command, if the voters can't do without a host that has no process.
   ///
   /// - Returns: Whether the voters are in that state.
   func recoverIfNeeded(hasWaited: Bool) -> Bool {
     let nodes = members
-    let keys = nodes.map { simulation.read($0) { engine, _ in engine.ownKey } }
-    let sets = nodes.flatMap { simulation.read($0) { engine, _ in engine.roster?.sets ?? [] } }
-    let isShort = sets.contains { 2 * $0.voters.count(where: keys.contains) <= $0.voters.count }
     let hasLease = nodes.contains { node in
       simulation.read(node) { engine, _ in engine.leaseTerm(in: Self.scope.id) != nil }
     }
-    guard rules.majorityOf == nil, !hasLease, isShort || sets.isEmpty, checks.hasEndedProcesses
+    guard rules.majorityOf == nil, !hasLease, checks.hasHiddenEnd, !hasVoters(nodes, for: nodes)
     else { return false }
     if hasWaited, let node = randomElement(from: nodes) {
       report.recoveries += 1
@@ -64,7 +69,7 @@ extension HandOverTrial {
     checks.expect(.minority([deaf]))
     simulation.partitionOneWay(from: members.filter { $0 != deaf }, to: [deaf])
     simulation.mutate(claimant) { $0.claimLock(lock, in: Self.scope.id, now: $1) }
-    try run(for: .seconds(rules.majorityOf == nil ? 20 : 8))
+    try run(for: .seconds(8) + checks.extraMemory * 2)
     if simulation.holders(of: lock).isEmpty {
       checks.fail(.progress, claimant, "still waits for the deaf node \(deaf)")
     }

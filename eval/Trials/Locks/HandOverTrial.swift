@@ -163,8 +163,9 @@ extension HandOverTrial {
   func addWorker() -> SimulatedWorker { startWorker(at: addNode()) }
 
   func crash(_ node: Int) {
-    checks.recordProcessEnd(at: node)
-    simulation.crash(node, random.chance(1, outOf: 2) ? .process : .host)
+    let kind: CrashKind = random.chance(1, outOf: 2) ? .process : .host
+    checks.recordProcessEnd(at: node, kind)
+    simulation.crash(node, kind)
     worker(at: node)?.hasExited = true
     workers.removeAll(where: \.hasExited)
     joiningWorkers.removeAll(where: \.hasExited)
@@ -180,6 +181,14 @@ extension HandOverTrial {
   /// Ends the process of a worker that has handed over its keys.
   func retire(_ worker: SimulatedWorker) {
     worker.leaveRing()
+    leave(worker, by: simulation.now + Duration.seconds(10))
+  }
+
+  private func leave(_ worker: SimulatedWorker, by deadline: Instant) {
+    if simulation.now < deadline, simulation.read(worker.node, { engine, _ in engine.isLastVoter })
+    {
+      return worker.schedule(after: Self.tick) { [self] in leave(worker, by: deadline) }
+    }
     simulation.leave(worker.node)
     worker.schedule(after: .milliseconds(500)) { [self] in crash(worker.node) }
   }

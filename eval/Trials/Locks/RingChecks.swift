@@ -43,8 +43,6 @@ final class RingChecks {
   /// The cluster is stable while no fault is active and all nodes agree on the members.
   private var stableSince: Instant?
   private var allowsLongGapsUntil = Instant.zero
-  /// The members at the start of this episode, and whether each one's process still runs.
-  private var survivors: [Int: Bool] = [:]
   private var changedAt = Instant.zero
   private var moveCount = 0
   /// The nodes that some member has declared down in this episode.
@@ -58,7 +56,8 @@ final class RingChecks {
   private(set) var voterCount: Int = 0
   /// Since when no lease is possible without the operator.
   private var blockedSince: Instant = .never
-  private(set) var hasEndedProcesses: Bool = false
+  /// Whether a process of this episode has ended in a way that the others may not have seen.
+  private(set) var hasHiddenEnd: Bool = false
 
   init(_ trial: HandOverTrial) { self.trial = trial }
 
@@ -70,6 +69,12 @@ final class RingChecks {
     // The lease of a majority ring doesn't grow with the setting.
     let grace = trial.rules.majorityOf == nil ? graces.min() ?? 2 : 2
     return GossipConfiguration().interval * (3 * grace + 2) / 4 - .milliseconds(1)
+  }
+
+  /// What a raised `suspicionGrace` adds to the time for which a claim has to outwait a lease.
+  var extraMemory: Duration {
+    let grace = simulation.nodeIndices.map { simulation.configuration(of: $0).suspicionGrace }.max()
+    return trial.rules.majorityOf == nil ? .milliseconds(450) * ((grace ?? 2) - 2) : .zero
   }
 
   var isSettled: Bool {
@@ -93,8 +98,7 @@ final class RingChecks {
   func expect(_ expectation: Expectation) {
     self.expectation = expectation
     simulation.trace?.logFault(at: simulation.now, nil, "the ring expects \(expectation)")
-    (moveCount, pausedTooLong, declaredDown) = (0, [], [])
-    survivors = Dictionary(uniqueKeysWithValues: trial.members.map { ($0, true) })
+    (moveCount, pausedTooLong, declaredDown, hasHiddenEnd) = (0, [], [], false)
     let sets = trial.members.flatMap {
       simulation.read($0) { engine, _ in engine.roster?.sets ?? [] }
     }
@@ -111,10 +115,10 @@ final class RingChecks {
     if time >= limit + .milliseconds(1) { pausedTooLong.insert(node) }
   }
 
-  func recordProcessEnd(at node: Int) {
+  func recordProcessEnd(at node: Int, _ kind: CrashKind) {
     leases.recordProcessEnd(at: node)
-    survivors[node]? = false
-    hasEndedProcesses = true
+    let isHidden = kind == .host && simulation.isMember(node)
+    hasHiddenEnd = hasHiddenEnd || isHidden || expectation == .split
   }
 }
 
@@ -139,8 +143,8 @@ extension RingChecks {
     guard loss != .contested else { return false }
     // Two members tolerate no fault.
     if trial.rules.majorityOf == 2, expectation != .nothing { return true }
-    let faultCount = pausedTooLong.count + survivors.count { !$0.value }
-    let mayLackVoters = trial.rules.majorityOf == nil && 2 * faultCount >= voterCount
+    let healthy = trial.members.filter { !pausedTooLong.contains($0) }
+    let mayLackVoters = trial.rules.majorityOf == nil && !trial.hasVoters(healthy, for: [node])
     return switch expectation {
     case .minority(let nodes): nodes.contains(node)
     case .return(let former): node == former
@@ -292,10 +296,8 @@ extension RingChecks {
     gapBeganAt[key.lock] = beganAt
     let gap = Duration(simulation.now.since(beganAt))
     trial.report.longestGap = max(trial.report.longestGap, gap)
-    var limit = simulation.now < allowsLongGapsUntil ? Self.longGapLimit : Self.gapLimit
-    // A raised `suspicionGrace` lengthens the lease that a claim has to outwait.
-    let grace = simulation.nodeIndices.map { simulation.configuration(of: $0).suspicionGrace }.max()
-    if trial.rules.majorityOf == nil { limit += .milliseconds(450) * ((grace ?? 2) - 2) }
+    let limit =
+      extraMemory + (simulation.now < allowsLongGapsUntil ? Self.longGapLimit : Self.gapLimit)
     if gap > limit { fail(.progress, 0, "\(key.name) has had no holder for \(limit)") }
   }
 }

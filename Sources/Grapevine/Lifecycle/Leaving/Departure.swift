@@ -38,6 +38,7 @@ struct Departure: Sendable {
     guard drain <= .zero || !Task.isCancelled else { throw .cancelled(node.name) }
     await afterDrain()
     await finishAcceptedCalls()
+    await handOverVote()
   }
 
   /// Runs the remaining steps, during which the node refuses new writes and messages.
@@ -84,6 +85,16 @@ struct Departure: Sendable {
       }
     }
     await wait(atMost: Self.queueTimeout, for: router.inspectReceivers(\.isIdle))
+  }
+
+  private func handOverVote() async {
+    var isNeeded: Bool {
+      hub.isMember && node.runtime.inspectEngine { engine, _ in engine.isLastVoter }
+    }
+    guard isNeeded else { return }
+    if !node.localMember.isLeaving { try? node.announceLeaving() }
+    let deadline = MonotonicClock.now() + Self.timeout
+    await hub.leaseWaiters.wait(for: !isNeeded, until: deadline, on: node.loop)
   }
 
   private func replicate() async {

@@ -56,6 +56,8 @@ package enum Mutation: String, CaseIterable, Sendable {
   case rosterCountsOutLate = "roster-counts-out-late"
   case rosterTrustsRest = "roster-trusts-rest"
   case rosterSkipsListed = "roster-skips-listed"
+  case rosterSkipsClaimants = "roster-skips-claimants"
+  case rosterFoundsAtOnce = "roster-founds-at-once"
   case rosterDropsEpoch = "roster-drops-epoch"
   case seedsMayBeSilent = "seeds-may-be-silent"
   case messageWaitsForSlowest = "message-waits-for-slowest"
@@ -144,6 +146,8 @@ package enum Mutation: String, CaseIterable, Sendable {
     case .rosterCountsOutLate: "a node counts voters out without a lease"
     case .rosterTrustsRest: "half of the remaining voters are enough"
     case .rosterSkipsListed: "counting out forgets the listed members"
+    case .rosterSkipsClaimants: "counting out forgets the members that were told \"free\""
+    case .rosterFoundsAtOnce: "a roster is founded again while its leases may run"
     case .rosterDropsEpoch: "a node ignores the voters' highest epoch"
     case .seedsMayBeSilent: "a node founds a cluster although most seeds are silent"
     default: rawValue

@@ -49,6 +49,14 @@ struct Voter: Sendable {
     return true
   }
 
+  /// Takes a member that has ended off the list; a newcomer might never hear of that end.
+  mutating func forget(_ member: MemberKey, now: Instant) {
+    for index in entries.indices
+    where entries[index].member == member && entries[index].memory != nil {
+      entries[index].until = now
+    }
+  }
+
   func changes(after base: UInt64, limit: Int) -> AskerChanges {
     let later = entries[entries.partitionPoint { $0.version > base }...]
     let page = later.prefix(limit)

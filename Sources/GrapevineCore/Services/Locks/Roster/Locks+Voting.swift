@@ -31,7 +31,7 @@ extension Locks {
   /// Reviews the voters once in each interval, and returns those that it finds to have ended.
   mutating func reviewVoters(_ node: inout LocalNode) -> (ended: [MemberKey], probes: InquiryBatch)
   {
-    voting.records.follow(voting.records.voters, node)
+    voting.followVoters(node)
     voting.setAwake(wantsLease || voting.canvass.isForced || voting.needsChange(node), node)
     if voting.awakeSince != nil { voting.records.checkMissing(&node) }
     let members = voting.lease.term == nil ? [] : ringMembers(node)
@@ -107,17 +107,5 @@ extension Locks {
   mutating func followVoting(_ node: inout LocalNode) {
     expireLeases(.contested, &node)
     nextDue = min(nextDue, max(node.clock, voting.nextDue))
-  }
-}
-
-extension Voting {
-  /// Why this node has no lease.
-  var obstacle: MajorityStatus.Obstacle {
-    guard let roster else {
-      return canvass.isSearching ? .searching : .minority
-    }
-    let voters = lease.lastVoters + (lease.round?.voters ?? [])
-    guard !roster.sets.allSatisfy({ $0.hasMajority(voters) }) else { return .delay }
-    return .missingVoters(names(of: records.voters.filter { !voters.contains($0) }))
   }
 }

@@ -2,8 +2,6 @@
 struct VoterRecords: Sendable {
   private enum Fate: Sendable, Comparable {
     case unknown
-    /// Another member says that the voter's process has ended.
-    case reported
     case ended
     case countedOut
   }
@@ -13,13 +11,13 @@ struct VoterRecords: Sendable {
     /// Nil if this node has never known the voter as a member.
     var member: (name: String, endpoint: Endpoint)?
     var fate: Fate = .unknown
-    /// When the voter's liveness connection was closed cleanly.
-    var closedAt: Instant?
     var check: StreamID?
   }
 
   /// In the order of ``Roster/voters``.
   private var records: [Record] = []
+  /// The members whose liveness connections have just closed cleanly; any may become a voter.
+  private var closes: [(member: MemberKey, time: Instant)] = []
 
   var voters: [MemberKey] { records.map(\.key) }
 
@@ -27,13 +25,12 @@ struct VoterRecords: Sendable {
   var reports: UInt64 { records.reversed().reduce(0) { $0 << 1 | ($1.fate > .unknown ? 1 : 0) } }
 
   func contains(_ key: MemberKey) -> Bool { index(of: key) != nil }
-  func hasEnded(_ key: MemberKey) -> Bool { index(of: key).map { records[$0].fate } != .unknown }
-  func isCountedOut(_ key: MemberKey) -> Bool {
-    index(of: key).map { records[$0].fate } == .countedOut
-  }
+  func hasEnded(_ key: MemberKey) -> Bool { fate(of: key) != .unknown }
+  func isCountedOut(_ key: MemberKey) -> Bool { fate(of: key) == .countedOut }
   func name(of key: MemberKey) -> String? { index(of: key).flatMap { records[$0].member?.name } }
 
   private func index(of key: MemberKey) -> Int? { records.firstIndex { $0.key == key } }
+  private func fate(of key: MemberKey) -> Fate { records.first { $0.key == key }?.fate ?? .unknown }
 
   /// Takes the roster's voters, and what the member table says of them.
   mutating func follow(_ voters: [MemberKey], _ node: borrowing LocalNode) {
@@ -43,7 +40,6 @@ struct VoterRecords: Sendable {
       records[index].member = (
         node.members.id(inSlot: slot).name, node.members.endpoint(inSlot: slot)
       )
-      if node.members.status(slot).state == .left { recordEnd(of: records[index].key) }
     }
   }
 
@@ -53,32 +49,28 @@ struct VoterRecords: Sendable {
 
   mutating func recordReports(_ bits: UInt64) {
     for index in records.indices where bits >> index & 1 == 1 {
-      records[index].fate = max(records[index].fate, .reported)
+      records[index].fate = max(records[index].fate, .ended)
     }
   }
 
-  mutating func recordClose(by key: MemberKey, now: Instant) {
-    if let index = index(of: key) { records[index].closedAt = now }
-  }
+  mutating func recordClose(by key: MemberKey, now: Instant) { closes.append((key, now)) }
 
-  /// Counts out the voters whose end this node has seen, and returns whether there were any.
+  /// Counts out the voters that have ended, and returns whether there were any.
   mutating func countOut() -> Bool {
     let indices = records.indices.filter { records[$0].fate == .ended }
     for index in indices { records[index].fate = .countedOut }
     return !indices.isEmpty
   }
 
-  /// Returns the voters that have stayed silent since their connections closed.
+  /// Returns the members that have stayed silent since their connections closed.
   ///
   /// A container's network can vanish with its process, so that no exit check succeeds.
   mutating func takeSilentAfterClose(_ node: borrowing LocalNode) -> [MemberKey] {
-    records.indices.compactMap { index in
-      guard let time = records[index].closedAt, node.clock.since(time) >= node.responseTimeout
-      else { return nil }
-      records[index].closedAt = nil
-      let heardAt = node.members.slot(of: records[index].key).map(node.members.heardAt)
-      return heardAt ?? .zero < time.advanced(by: node.responseTimeout.half)
-        ? records[index].key : nil
+    let due = closes.prefix { node.clock.since($0.time) >= node.responseTimeout }
+    closes.removeFirst(due.count)
+    return due.compactMap { member, time in
+      let heardAt = node.members.slot(of: member).map(node.members.heardAt) ?? .zero
+      return heardAt < time.advanced(by: node.responseTimeout.half) ? member : nil
     }
   }
 

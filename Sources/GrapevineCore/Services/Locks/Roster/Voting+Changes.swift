@@ -1,12 +1,10 @@
 // Replaces voters: adds a set to the roster, and later drops the sets before it.
 extension Voting {
   struct Change: Sendable {
-    /// The newest set of any roster under which a round has succeeded.
+    /// The newest set under which a round has succeeded without counting out.
     var confirmed: Roster.VoterSet?
-    /// Such sets, and when each lease will be over that began without them.
-    var drops: [(set: Roster.VoterSet, at: Instant)] = []
-    /// Whether voters were counted out since a round last relied on that.
-    var hasCountedOut: Bool = false
+    /// For the voters of each earlier set: when the leases end that they gave without a later one.
+    fileprivate var switches: [Roster.VoterSet: [MemberKey: Instant]] = [:]
     /// The number of intervals for which the roster has had two voters.
     var pairRoundCount: Int = 0
     /// Whether the members that were recently asked have shown that they can vote.
@@ -31,21 +29,45 @@ extension Voting {
     return roster.sets.count > 1 || !best.isEmpty && best != roster.newest.voters
   }
 
-  /// Drops the sets that a successful round shows to be needless.
-  mutating func confirmRoster(by round: Lease.Round, needsCountingOut: Bool, _ node: LocalNode) {
-    guard var roster else { return }
-    // Until now, the remaining voters may have given leases without the newer sets.
-    if needsCountingOut, exchange(&change.hasCountedOut, with: false) { change.drops = [] }
-    change.confirmed = roster.newest
-    if roster.sets.count > 1, change.drops.last?.set != roster.newest {
-      let wait: TimeAmount =
-        Mutation.rosterDropsAtOnce.isEnabled ? .zero : length.longestMemory(node)
-      change.drops.append((roster.newest, node.clock.advanced(by: wait)))
+  /// Returns whether a set has no voter that stays, while other members stay and may vote.
+  func isLastVoter(_ node: LocalNode) -> Bool {
+    let staying = node.livePeers.filter { key in
+      node.members.slot(of: key).map(node.isResident) == true
+        && (records.contains(key) || change.probes[key]?.canVote != false)
     }
-    guard let first = change.drops.last(where: { $0.at <= round.startedAt })?.set else { return }
-    change.drops.removeAll { $0.set <= first }
-    roster.sets.removeAll { $0 < first }
+    let sets = staying.isEmpty ? [] : roster?.sets ?? []
+    return sets.contains {
+      $0.voters.contains(node.key) && !$0.voters.contains(where: staying.contains)
+    }
+  }
+
+  /// Records a voter that knows the newest set or is counted out, and so won't vote without it.
+  mutating func recordSwitch(of voter: MemberKey, _ node: LocalNode) {
+    guard let roster, lease.isRunning(at: node.clock) else { return }
+    let wait = Mutation.rosterDropsAtOnce.isEnabled ? .zero : length.longestMemory(node)
+    for set in roster.sets.dropLast() where change.switches[set]?[voter] == nil {
+      change.switches[set, default: [:]][voter] = node.clock.advanced(by: wait)
+    }
+  }
+
+  /// Drops the sets that a successful round shows to be needless.
+  mutating func dropSpentSets(after round: Lease.Round, _ node: LocalNode) {
+    guard var roster else { return }
+    for voter in round.voters + records.voters.filter(records.isCountedOut) {
+      recordSwitch(of: voter, node)
+    }
+    roster.sets = Array(roster.sets.drop { isSpent($0, round) })
+    change.switches = change.switches.filter { roster.sets.contains($0.key) }
     setRoster(roster, node)
+  }
+
+  /// Returns whether a set can't be behind a running lease whose roster lacks the later sets.
+  private func isSpent(_ set: Roster.VoterSet, _ round: Lease.Round) -> Bool {
+    let switched = set.voters.filter { change.switches[set]?[$0] ?? .never <= round.startedAt }
+    // Nobody can have counted out a voter that still runs.
+    let running = switched.filter(round.voters.contains)
+    return switched == set.voters || set.hasMajority(running)
+      || !running.isEmpty && 2 * switched.count > set.voters.count
   }
 
   /// Adds a better set of voters, if this node is the first of those with a lease.
@@ -85,7 +107,7 @@ extension Voting {
     canVote: (MemberKey) -> Bool
   ) -> [MemberKey] {
     VoterChoice.choose(after: roster?.newest.voters ?? [], preferring: Set(ringMembers), node) {
-      canVote($0) && !(records.contains($0) && records.hasEnded($0))
+      canVote($0) && !records.hasEnded($0) && !lease.hasEnded($0, node.members)
     }
   }
 }

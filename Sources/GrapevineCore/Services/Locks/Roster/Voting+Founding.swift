@@ -35,13 +35,17 @@ extension Voting {
     let pause = node.interval * (1 + node.members.liveCount / Canvass.windowSize)
     canvass.endPass(nextAt: node.clock.advanced(by: pause))
     if pass.hasMetLease { canvass.isForced = false }
-    guard mayFound(after: pass, node) else { return canvass.clearSince = .never }
+    voter.expire(now: node.clock)
+    guard mayFound(after: pass, node) else {
+      if roster == nil { obstacle = canvass.isSearching ? .searching : .minority }
+      return canvass.clearSince = .never
+    }
     let members = ringMembers()
     guard !pass.isBinding else { return found(after: pass, preferring: members, memory, &node) }
     canvass.clearSince = min(canvass.clearSince, node.clock)
     // The voters that have ended may have given a lease to a member that is cut off.
-    let wait =
-      roster == nil ? .zero : length.longestMemory(node)
+    let isFirst = roster == nil || Mutation.rosterFoundsAtOnce.isEnabled
+    let wait = isFirst ? .zero : length.longestMemory(node)
     // Members take turns, so that they rarely get in each other's way.
     let turn = node.lockRoundLength * min(members.count { $0 < node.key }, Canvass.windowSize)
     let time = max(canvass.clearSince.advanced(by: wait), start).advanced(by: turn)

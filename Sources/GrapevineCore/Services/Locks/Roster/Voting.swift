@@ -18,12 +18,13 @@ struct Voting: Sendable {
   /// Since when the node has asked for leases; nil while it needs none.
   private(set) var awakeSince: Instant?
 
+  /// Why this node has no lease, as of the last round or canvass.
+  var obstacle: MajorityStatus.Obstacle = .searching
+
   var voter: Voter = Voter()
   /// The time until which a lease may run with this node's vote.
   private var votedUntil: Instant = .zero
   private var lists: [MemberKey: AskerList] = [:]
-  /// When the members to which this node has answered *free* stop mattering.
-  private var claimants: [MemberKey: Instant] = [:]
   /// Until when members may have a lease that only voters who are counted out knew of.
   private var inherited: [MemberKey: Instant] = [:]
 
@@ -55,7 +56,6 @@ struct Voting: Sendable {
       return false
     }
     length.reset()
-    change.drops = []
     return lease.expire(now: node.clock)
   }
 
@@ -79,10 +79,18 @@ struct Voting: Sendable {
       (change, records, askers, votedUntil) = (Change(), VoterRecords(), [], .zero)
     }
     roster = new
-    records.follow(new.voters, node)
+    followVoters(node)
     lists = lists.filter { records.contains($0.key) }
     canvass.cancel(nextAt: .never)
     restartRound(node)
+  }
+
+  /// Catches up with the roster and the member table; a member can end before it becomes a voter.
+  mutating func followVoters(_ node: borrowing LocalNode) {
+    records.follow(roster?.voters ?? [], node)
+    for key in records.voters where lease.hasEnded(key, node.members) { records.recordEnd(of: key) }
+    let start = lease.round.flatMap { $0.isOpen ? $0.startedAt : nil } ?? node.clock
+    inherited = inherited.filter { $0.value > start }
   }
 
   mutating func restartRound(_ node: borrowing LocalNode) {
@@ -92,6 +100,7 @@ struct Voting: Sendable {
   /// Records a member that has left, or whose end this node has seen itself.
   mutating func recordEnd(of member: MemberKey, _ node: borrowing LocalNode) {
     lease.recordEnd(of: member, node)
+    voter.forget(member, now: node.clock)
     records.recordEnd(of: member)
     countOut(node)
   }
@@ -102,17 +111,16 @@ struct Voting: Sendable {
       records.countOut()
     else { return }
     let until = node.clock.advanced(by: length.longestMemory(node))
+    inherited = inherited.mapValues { _ in until }
     for member in lease.listed where !Mutation.rosterSkipsListed.isEnabled {
       inherited[member] = until
     }
-    inherited.merge(claimants.mapValues { _ in until }, uniquingKeysWith: max)
-    change.hasCountedOut = true
     restartRound(node)
   }
 
   mutating func recordAgreement(with claimant: MemberKey, _ node: borrowing LocalNode) {
-    guard lease.term != nil else { return }
-    claimants[claimant] = node.clock.advanced(by: length.longestMemory(node))
+    guard roster != nil, !Mutation.rosterSkipsClaimants.isEnabled else { return }
+    inherited[claimant] = node.clock.advanced(by: length.longestMemory(node))
   }
 }
 
@@ -125,6 +133,8 @@ extension Voting {
   {
     if let failure = lease.failOverdueRound(now: node.clock) {
       if lease.term == nil { canvass.begin(now: node.clock) }
+      let missing = records.voters.filter { !lease.lastVoters.contains($0) }
+      obstacle = missing.isEmpty ? .delay : .missingVoters(names(of: missing))
       return failure
     }
     guard let roster else {
@@ -132,8 +142,6 @@ extension Voting {
       return nil
     }
     if lease.round?.isOpen != true {
-      claimants = claimants.filter { $0.value > node.clock }
-      inherited = inherited.filter { $0.value > node.clock }
       let time = length.beginRound(node)
       lease.startRound(asking: roster.voters, length: time, timeLimit: time.half, &node)
     }
@@ -165,10 +173,12 @@ extension Voting {
     if !Mutation.rosterDropsEpoch.isEnabled { highestEpoch = max(highestEpoch, vote.highestEpoch) }
     learn(vote.roster, isActive: vote.isActive, node)
     if !vote.isVisitor { change.recordAnswer(from: member, node) }
-    if vote.roster == roster { records.recordReports(vote.endedVoters) }
     canvass.handle(vote, sequence, from: member, now: node.clock)
-    guard vote.agrees, vote.roster == roster, lease.expects(sequence, from: member, now: node.clock)
-    else { return nil }
+    guard vote.roster == roster else { return nil }
+    records.recordReports(vote.endedVoters)
+    countOut(node)
+    guard vote.agrees, lease.expects(sequence, from: member, now: node.clock) else { return nil }
+    recordSwitch(of: member, node)
     let version = lists[member]?.version
     guard let listed = lists[member, default: AskerList()].apply(vote.list) else {
       if lists[member]?.version != version { lease.repeatNow(node.clock) }
@@ -190,9 +200,12 @@ extension Voting {
     if lease.term == nil { epochFloor = highestEpoch }
     canvass.cancel(nextAt: .never)
     guard let outcome = lease.completeRound(node) else { return nil }
+    obstacle = .delay
     askers.formUnion(lease.listed.filter(node.members.contains))
     length.recordSuccess(after: node.clock.since(round.startedAt), node)
-    confirmRoster(by: round, needsCountingOut: !short.isEmpty, node)
+    // After counting out, another member may know of a successor that only the ended voters knew.
+    if short.isEmpty { change.confirmed = roster.newest }
+    dropSpentSets(after: round, node)
     countOut(node)
     return outcome
   }

@@ -1,0 +1,110 @@
+import GrapevineCore
+import GrapevineSimulation
+import GrapevineTrials
+import TestSupport
+import Testing
+
+/// Tests how a cluster gets its first roster, and a new one after it has lost too many voters.
+@Suite(.computing) struct FoundingTests {
+  @Test func `a cluster without locks has no roster, and asks nobody`() throws {
+    let simulation = Simulation.cluster(3, seed: 1)
+    try simulation.run(for: .seconds(10))
+    #expect(simulation.read(0) { engine, _ in engine.roster } == nil)
+    #expect(simulation.sum(\.requestsOut) == 0)
+  }
+
+  @Test func `a minority founds no roster`() throws {
+    let ring = try SimulatedRing(count: 0)
+    for node in 0..<3 { try ring.add(seeds: node == 0 ? [] : [0], isAgent: true) }
+    try ring.run(3)
+    ring.simulation.isolate([0])
+    for node in 0...1 {
+      try ring.enter(node)
+      try ring.claim(at: node, for: 50)
+    }
+    #expect(ring.holders == [1] && ring.status(at: 0).obstacle == .minority)
+  }
+
+  @Test func `a seed that boots while it is cut off takes no lock`() throws {
+    let ring = try SimulatedRing(count: 3)
+    try ring.claim(at: 0)
+    ring.simulation.crash(2)
+    ring.simulation.isolate([2])
+    try ring.restart(2, seeds: [0, 1, 2])
+    try ring.claim(at: 2, for: 30)
+    #expect(ring.holders == [0] && ring.status(at: 2).obstacle == .searching)
+  }
+
+  @Test func `nodes found no cluster while a member that they know waits for its seeds`() throws {
+    let ring = try SimulatedRing(count: 0)
+    ring.simulation.start(ring.simulation.add(name: "node-0"), seeds: ["unknown.test"])
+    for node in 1...2 {
+      try ring.add(seeds: [node - 1])
+      try ring.claim(at: node, for: 10)
+    }
+    #expect(ring.holders == [] && ring.connectivity(at: 2) == .searching)
+  }
+
+  @Test func `the only seed hears of the holder when it returns after a long time`() throws {
+    let ring = try SimulatedRing(count: 3)
+    try ring.claim(at: 1)
+    ring.simulation.leave(0)
+    try ring.run(2)
+    ring.simulation.crash(0, .process)
+    try ring.run(300)
+    try ring.restart(0, seeds: [0])
+    try ring.claim(at: 0, for: 20)
+    #expect(ring.holders == [1])
+  }
+
+  @Test func `a whole cluster restarts under higher epochs, although a clock is behind`() throws {
+    let ring = try SimulatedRing(count: 3)
+    try ring.claim(at: 0)
+    for node in 0..<3 { ring.simulation.crash(node, .process) }
+    for node in 0..<3 {
+      try ring.restart(node, seeds: [0, 1, 2], generation: node == 1 ? 1_001 : 9_000)
+    }
+    try ring.claim(at: 1, for: 3)
+    #expect(ring.holders == [1])
+  }
+
+  @Test(arguments: [true, false])
+  func `the cluster goes on when all missing hosts have returned`(isBothBack: Bool) throws {
+    let ring = try SimulatedRing(count: 3)
+    for node in 1...2 { ring.simulation.crash(node) }
+    try ring.claim(at: 0, for: 100)
+    #expect(ring.holders == [])
+    for node in isBothBack ? [1, 2] : [1] { try ring.restart(node, seeds: [0]) }
+    // Their earlier processes may have given a lease to a member that is cut off.
+    try ring.run(2.9)
+    #expect(ring.holders == [])
+    try ring.run(7)
+    #expect(ring.holders == (isBothBack ? [0] : []))
+  }
+
+  @Test(arguments: [[2], [1, 2]])
+  func `the operator gives up missing voters only if they block the locks`(dead: [Int]) throws {
+    let ring = try SimulatedRing(count: 3)
+    for node in dead { ring.simulation.crash(node) }
+    let new = try ring.add(seeds: [0])
+    try ring.claim(at: new, for: 20)
+    #expect(ring.holders == (dead.count == 1 ? [new] : []))
+    ring.simulation.mutate(0) { $0.abandonMissingVoters(now: $1) }
+    try ring.run(2)
+    let names = ring.simulation.read(0) { engine, _ in engine.abandonedVoters }
+    #expect(ring.holders == [new] && names == (dead.count == 1 ? [] : ["node-1", "node-2"]))
+  }
+
+  @Test func `two clusters that meet end with one roster and one holder`() throws {
+    let ring = try SimulatedRing(count: 2)
+    ring.simulation.checksLocks = false
+    try ring.add(seeds: [try ring.add(seeds: [])])
+    for node in [0, 3] { try ring.claim(at: node, for: 5) }
+    #expect(ring.holders == [0, 3])
+    ring.simulation.join(2, to: 1)
+    try ring.run(1)
+    #expect(ring.holders.count <= 1)
+    for node in [0, 3] { try ring.claim(at: node, for: 10) }
+    #expect(ring.holders.count == 1 && ring.voters(at: 0) == ring.voters(at: 3))
+  }
+}
