@@ -2,8 +2,8 @@
 
     lead-failover.py GRAPEVINE [ROUNDS]
 
-Each system has three candidates. The single etcd server has default settings and never fails. The
-script fails if a median of Grapevine misses its goal.
+The single etcd server has default settings and never fails. The script fails if a median of
+Grapevine misses its goal.
 """
 
 import random
@@ -15,7 +15,9 @@ import time
 from support.election import Election
 from support.lab import Lab, kill
 
-lab = Lab(3)
+lab = Lab(64)
+lab.fix_neighbors()
+three = lab.hosts[:3]
 rounds = int(sys.argv[2]) if sys.argv[2:] else 5
 URL = f"http://{lab.BRIDGE}:2379"
 GOALS = {"kill -9": 100, "dead host": 4000}
@@ -38,9 +40,9 @@ def measure(election, event):
     return milliseconds
 
 
-def series(title, election, settling_seconds):
+def series(title, election, hosts, settling_seconds):
     """Prints a row for each event, and returns the medians."""
-    for host in lab.hosts:
+    for host in hosts:
         election.stand(host)
     medians = {}
     for event in GOALS:
@@ -57,12 +59,13 @@ def series(title, election, settling_seconds):
 
 
 print(f"{f'milliseconds, {rounds} rounds':31} event     minimum  median maximum")
-# A restarted candidate votes after 3 s.
-ours = [series("grapevine lead", Election(lab, "default", sys.argv[1], 7000, "--json"), 5),
-        series("grapevine lead --majority-of 3",
-               Election(lab, "majority", sys.argv[1], 7000, "--json", "--majority-of=3"), 5)]
+ours = []
+for hosts, options in [(three, []), (lab.hosts, []), (three, ["--majority-of=3"])]:
+    election = Election(lab, f"job-{len(ours)}", sys.argv[1], 7000, "--json", *options, seeds=three)
+    # A restarted candidate votes after 3 s.
+    ours.append(series(" ".join([f"{len(hosts)} of lead", *options]), election, hosts, 5))
 lab.start(None, ["etcd", f"--data-dir={lab.folder}/etcd", f"--listen-client-urls={URL}",
                  f"--advertise-client-urls={URL}"], stderr=subprocess.DEVNULL)
-series("etcdctl lock --ttl=1", EtcdElection(lab, "etcd", "etcdctl", None), 1)
+series("3 of etcdctl lock --ttl=1", EtcdElection(lab, "etcd", "etcdctl", None), three, 1)
 for name, goal in GOALS.items():
     assert all(medians[name] <= goal for medians in ours), f"the goal after a {name} is {goal} ms"

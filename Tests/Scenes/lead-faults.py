@@ -1,9 +1,10 @@
-"""Checks that five `grapevine lead --majority-of 5` never run two jobs, through random faults.
+"""Checks that five `grapevine lead` never run two jobs, through random faults.
 
     lead-faults.py GRAPEVINE [SECONDS [SEED]]
 
-A second cluster with --minority-wait suffers the same faults, and must fail the same check. The seed
-decides the faults. Most of them aim at the current leader, which the seed doesn't decide.
+One cluster has default settings, and one has --majority-of. A third with --minority-wait suffers the
+same faults, and must fail the same check. The seed decides the faults. Most of them aim at a current
+leader, which the seed doesn't decide.
 """
 
 import itertools
@@ -23,7 +24,8 @@ dice = random.Random(seed)
 options = ("--json", "--stop-timeout=4s")
 majority = Election(lab, "majority", sys.argv[1], 7000, *options, "--majority-of=5")
 control = Election(lab, "control", sys.argv[1], 7001, *options, "--minority-wait=0s")
-elections = (majority, control)
+safe = (Election(lab, "default", sys.argv[1], 7002, *options), majority)
+elections = (*safe, control)
 names = {}
 
 
@@ -122,17 +124,22 @@ def schedule():
         yield from dice.sample(faults, len(faults))
 
 
+def heal():
+    lab.cut([])
+    for election in safe:
+        election.leader()
+
+
 def inject(fault):
     hosts = dice.sample(lab.hosts, len(lab.hosts))
     if dice.random() < 0.8:
-        leader = majority.terms()[-1].host
+        leader = dice.choice(safe).terms()[-1].host
         hosts.sort(key=lambda host: host != leader)
     print(f"{time.time():.3f}  {fault.__name__:15} {hosts}  {len(majority.terms())} terms so far")
     fault(hosts)
     # Otherwise the next fault begins while this one's cuts are still there.
     if dice.random() < 0.7:
-        lab.cut([])
-        majority.leader()
+        heal()
     for election, host in itertools.product(elections, lab.hosts):
         assert election.candidates[host].poll() is None, f"{election.name} on host {host} has ended"
 
@@ -142,22 +149,22 @@ def main():
     end = time.monotonic() + seconds
     for host in lab.hosts:
         stand(host)
-    majority.leader()
+    heal()
     # Whatever the seed, the control gets one cut that it can't survive.
     lab.isolate([control.leader().host])
     wait_for("two jobs in the control", lambda: control.violations()[0], 60)
     lab.cut([])
     for fault in itertools.takewhile(lambda _: time.monotonic() < end, schedule()):
         inject(fault)
-    lab.cut([])
-    majority.leader()
+    heal()
 
     print("election  terms  overlaps  epochs out of order")
     for election in elections:
         overlaps, epochs = map(len, election.violations())
         print(f"{election.name:8}  {len(election.terms()):5}  {overlaps:8}  {epochs:19}")
-    assert not any(majority.violations()), "\n".join(sum(majority.violations(), []))
-    assert len(majority.terms()) > seconds // 30, "too few terms to show anything"
+    for election in safe:
+        assert not any(election.violations()), "\n".join(sum(election.violations(), []))
+        assert len(election.terms()) > seconds // 30, "too few terms to show anything"
 
 
 main()

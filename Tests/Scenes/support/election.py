@@ -5,10 +5,10 @@ import time
 
 from support.lab import address, kill, wait_for
 
-# The job prints its epoch, its identity and the time, every 10 ms. After SIGTERM it prints $1 more
-# lines; a negative number never runs out. It starts no processes: `read` waits on a silent pipe.
+# The job prints its epoch, its identity and the time, every 10 ms. It prints $2 lines, or $1 more
+# after SIGTERM; a negative number never runs out. It starts no processes: `read` waits on a pipe.
 JOB = """
-left=-1 phase=running
+left=$2 phase=running
 trap 'left=$1 phase=stopping' TERM
 while echo "${GRAPEVINE_EPOCH:-$ETCD_LOCK_REV} $HOST $$ $EPOCHREALTIME $phase" && ((left--)); do
   read -rt 0.01
@@ -32,21 +32,21 @@ class Term:
 class Election:
     """A cluster with one candidate on each host."""
 
-    def __init__(self, lab, name, program, port, *options):
+    def __init__(self, lab, name, program, port, *options, seeds=None):
         self.lab, self.name, self.program = lab, name, program
-        self.port, self.options = port, options
+        self.port, self.options, self.seeds = port, options, seeds or lab.hosts
         self.candidates, self.runs, self.unread = {}, {}, ""
         self.path = lab.folder / f"{name}.ledger"
         self.ledger = self.path.open("w+")
 
     def command(self, host, options):
-        seeds = [f"--join={address(other)}:{self.port}" for other in self.lab.hosts]
+        seeds = [f"--join={address(other)}:{self.port}" for other in self.seeds]
         return [self.program, "lead", f"--bind={address(host)}:{self.port}", *seeds,
                 *self.options, *options, self.name]
 
-    def stand(self, host, *options, name=None, stop_lines=0):
+    def stand(self, host, *options, name=None, stop_lines=0, lines=-1):
         words = self.command(host, [f"--name={name or f'host-{host}'}", *options])
-        words += ["--", "bash", "-c", JOB, "job", str(stop_lines)]
+        words += ["--", "bash", "-c", JOB, "job", str(stop_lines), str(lines)]
         with self.path.open("a") as ledger, self.log(host).open("a") as log:
             self.candidates[host] = self.lab.start(host, words, stdout=ledger, stderr=log)
 

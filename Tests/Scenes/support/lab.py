@@ -66,6 +66,15 @@ class Lab:
         self.processes.append(process)
         return process
 
+    def fix_neighbors(self):
+        """Does without ARP, because the kernel's one table is too small for dozens of hosts."""
+        def mac(host):
+            return f"02:00:00:00:00:{host:02x}"
+        for host in self.hosts:
+            self.run(host, "ip -batch -", f"link set eth0 address {mac(host)}", *(
+                f"neighbor replace {address(other)} lladdr {mac(other)} dev eth0 nud permanent"
+                for other in self.hosts))
+
     def cut(self, links):
         """Silently drops the packets of these (sender, receiver) pairs, and heals all others."""
         for host in self.hosts:
