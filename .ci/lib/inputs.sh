@@ -19,6 +19,7 @@ declare -A parts=(
   # That package links to two folders outside of its own.
   [integration-tests]='Tests/Integrations/|Tests/Support/TestSupport/Lab/|docs/hummingbird-node/'
   [consumers]='Tests/(Consumer|Integrations|Scenes)/'
+  [model]='Tests/Model/'
   [checks]='[.]ci/|[.]github/|[.]swift-format|[.]spi[.]yml'
 )
 

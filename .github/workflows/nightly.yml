@@ -19,7 +19,7 @@ jobs:
           - name: gate
             stages: lint build test packages vectors examples docs suites
           - name: simulations
-            stages: release seeds commands
+            stages: release seeds commands model
           - name: slow tests
             stages: slow compatibility workflow
           - name: optimized programs
