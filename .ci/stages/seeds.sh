@@ -37,6 +37,7 @@ evaluated survey --nodes 48 --runs 100
 same_twice survey --bad-days --nodes 16 --runs 30
 same_twice survey-services --runs 40
 same_twice zones --nodes 24
+same_twice leases --nodes 24
 evaluated shard
 
 evaluated simulate --seed 0 --seeds 56

@@ -53,6 +53,7 @@ enum Program {
   static func measure(_ measurement: Measurement) throws -> Outcome {
     switch measurement.options.scenario {
     case .shard: try Shard.run(measurement)
+    case .leases: try Leases.run(measurement)
     case .locks: try LockGrants.run(measurement)
     case .handover: try HandOver.run(measurement)
     case .reads: try Reads.run(measurement)

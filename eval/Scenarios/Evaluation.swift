@@ -56,7 +56,7 @@ package enum Evaluation {
     case .scale: try ScaleSweep(measurement).run()
     case .messages: throw CommandError("messages needs real nodes")
     case .simulate, .locks, .handover, .shard, .bench, .processes, .report, .simulateMessages,
-      .simulateLocks, .ring, .exits, .peers, .survey, .surveyServices, .zones, .reads:
+      .simulateLocks, .ring, .exits, .peers, .survey, .surveyServices, .zones, .reads, .leases:
       throw CommandError("\(measurement.options.scenario.rawValue) has no cluster")
     }
   }

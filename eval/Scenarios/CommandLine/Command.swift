@@ -154,7 +154,8 @@ extension Options {
   private var violatedNodeLimit: String? {
     switch scenario {
     case .processes where nodes < Options.processCount + 2: "at least \(Options.processCount + 2)"
-    case .survey where !(3...1_000 ~= nodes): "at least 3 and at most 1000"
+    case .survey where !(3...1_000 ~= nodes), .leases where !(3...1_000 ~= nodes):
+      "at least 3 and at most 1000"
     case .zones where nodes < 2 * zoneCount || nodes > 4_000:
       "at least \(2 * zoneCount), two for each zone, and at most 4000"
     case .exits where nodes > 1_000: "at most 1000"

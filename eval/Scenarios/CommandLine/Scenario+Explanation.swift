@@ -113,6 +113,11 @@ extension Scenario {
     budget doubles. Two members then write a large value, and every member must catch up while \
     the faults last.
     """,
+    .leases: """
+    Runs three idle clusters: without locks, with a ring of 3, and with a ring of up to 256 \
+    members. It reports the bytes that a node sends, with the headers of IP and UDP. Then a \
+    holder's process is killed, and the next holder's host dies.
+    """,
     .zones: """
     Runs a quiet and a busy cluster on a network with several zones. Each runs twice: once the \
     nodes know their zones, and once they don't. It reports the time in which 19 of 20 writes \

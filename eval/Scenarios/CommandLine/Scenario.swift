@@ -2,7 +2,7 @@
 package enum Scenario: String, Sendable, CaseIterable {
   case propagate, discover, bootstrap, detect, idle, sync, partition, churn, load
   case simulate, shard, locks, handover, ring, bench, processes, compare, report, scale, messages
-  case exits, peers, survey, zones, reads
+  case exits, peers, survey, zones, reads, leases
   case simulateMessages = "simulate-messages"
   case simulateLocks = "simulate-locks"
   case surveyServices = "survey-services"
@@ -41,6 +41,7 @@ package enum Scenario: String, Sendable, CaseIterable {
     case .simulate: ("random clusters with random faults, and all invariants checked", 64, nil)
     case .shard: ("placement algorithms: balance, moved keys, speed", 100, nil)
     case .locks: ("locks under crashes, restarts and partitions", 8, 100)
+    case .leases: ("idle traffic and failover of a small and a large lock ring", 256, nil)
     case .handover: ("waits for locks, and gaps between holders, as members change", 8, nil)
     case .ring: ("time, traffic and memory of a lock ring with many keys", 20, nil)
     case .reads: ("the cost of reads, and their longest wait during large work", 1_000, 3)
@@ -80,7 +81,7 @@ package enum Scenario: String, Sendable, CaseIterable {
   /// a seed.
   static let configurable = allCases.filter {
     !(fixed + seededTrials + [.simulate, .shard, .ring, .processes, .exits, .peers, .report])
-      .contains($0) && ![.survey, .zones, .reads].contains($0)
+      .contains($0) && ![.survey, .zones, .reads, .leases].contains($0)
   }
 }
 

@@ -30,6 +30,7 @@ extension Evaluation {
     case .messages where options.overloadsCalls: return ["2 nodes for each row", "loopback"]
     case .exits: return ["\(options.nodes) processes", "loopback", interval, extent]
     case .peers: return ["\(options.nodes) processes", "loopback", extent, "times are medians"]
+    case .leases: return [nodes, "simulated", seed]
     case .handover: return ["loopback", interval]
     case .reads: return [nodes, "\(options.keyCount) keys", "loopback"]
     case .ring: return [nodes, "\(options.keyCount) keys", "loopback", interval]
