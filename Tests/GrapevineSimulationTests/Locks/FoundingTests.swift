@@ -95,6 +95,16 @@ import Testing
     #expect(ring.holders == [new] && names == (dead.count == 1 ? [] : ["node-1", "node-2"]))
   }
 
+  @Test func `a member and an agent go on after all voters are killed`() throws {
+    let ring = try SimulatedRing(count: 9)
+    let agent = try ring.add(seeds: [0], isAgent: true)
+    try ring.run(5)
+    let last = try #require((0..<9).first { !ring.voters(at: 0)[0].contains($0) })
+    for node in 0..<agent where node != last { ring.simulation.crash(node, .process) }
+    try ring.claim(at: last, for: 15)
+    #expect(ring.holders == [last])
+  }
+
   @Test func `two clusters that meet end with one roster and one holder`() throws {
     let ring = try SimulatedRing(count: 2)
     ring.simulation.checksLocks = false

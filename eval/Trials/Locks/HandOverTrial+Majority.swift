@@ -69,7 +69,9 @@ extension HandOverTrial {
     checks.expect(.minority([deaf]))
     simulation.partitionOneWay(from: members.filter { $0 != deaf }, to: [deaf])
     simulation.mutate(claimant) { $0.claimLock(lock, in: Self.scope.id, now: $1) }
-    try run(for: .seconds(8) + checks.extraMemory * 2)
+    // Earlier pauses can add 3 s to a default lease, and 3.6 s to the voters' memory.
+    let growth = Duration.milliseconds(rules.majorityOf == nil ? 6_600 : 0)
+    try run(for: .seconds(8) + growth + checks.extraMemory * 2)
     if simulation.holders(of: lock).isEmpty {
       checks.fail(.progress, claimant, "still waits for the deaf node \(deaf)")
     }

@@ -80,7 +80,7 @@ extension Locks {
   ) {
     guard peer != node.key else { return }
     guard let index = index(of: leaseOwner(of: reply.ring)) else {
-      voting.canvass.handle(nil, sequence, from: peer, now: node.clock)
+      voting.canvass.handle(nil, sequence, from: peer, node)
       return followVoting(&node)
     }
     let outcome = rings[index].majority?.handle(reply.askers, sequence, from: peer, node)

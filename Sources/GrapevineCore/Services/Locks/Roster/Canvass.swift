@@ -12,6 +12,8 @@ struct Canvass: Sendable {
     var able: Set<MemberKey> = []
     /// The members that the answers have listed.
     var listed: Set<MemberKey> = []
+    /// Whether a list was incomplete, or lacked this node.
+    var hasGaps: Bool = false
     var hasObjection: Bool = false
     var hasMetLease: Bool = false
     fileprivate var awaited: [MemberKey] = []
@@ -73,7 +75,7 @@ struct Canvass: Sendable {
     _ vote: Vote?,
     _ sequence: SequenceNumber,
     from peer: MemberKey,
-    now: Instant
+    _ node: borrowing LocalNode
   ) {
     guard var current = pass, current.sequence == sequence, current.awaited.contains(peer) else {
       return
@@ -83,10 +85,12 @@ struct Canvass: Sendable {
     if let vote {
       if !vote.isVisitor { current.able.insert(peer) }
       current.listed.formUnion(vote.list.changes.filter(\.isListed).map(\.member))
-      current.hasObjection = current.hasObjection || !vote.agrees || vote.list.hasMore
+      let isListed = vote.list.changes.contains { $0.member == node.key && $0.isListed }
+      if vote.list.hasMore || current.isBinding && !isListed { current.hasGaps = true }
+      current.hasObjection = current.hasObjection || !vote.agrees
       current.hasMetLease = current.hasMetLease || vote.isActive
     }
     pass = current
-    if current.awaited.isEmpty { nextDue = min(nextDue, now) }
+    if current.awaited.isEmpty { nextDue = min(nextDue, node.clock) }
   }
 }

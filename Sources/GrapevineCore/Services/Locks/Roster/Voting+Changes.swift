@@ -35,7 +35,8 @@ extension Voting {
       node.members.slot(of: key).map(node.isResident) == true
         && (records.contains(key) || change.probes[key]?.canVote != false)
     }
-    let sets = staying.isEmpty ? [] : roster?.sets ?? []
+    let isCutOff = awakeSince != nil && !lease.hearsVoters
+    let sets = staying.isEmpty || isCutOff ? [] : roster?.sets ?? []
     return sets.contains {
       $0.voters.contains(node.key) && !$0.voters.contains(where: staying.contains)
     }
@@ -74,7 +75,8 @@ extension Voting {
   ///
   /// - Returns: The members to ask for their roster; their answers show that they can vote.
   mutating func reviewVoters(ringMembers: [MemberKey], _ node: inout LocalNode) -> [MemberKey] {
-    guard var roster, lease.isRunning(at: node.clock) else { return [] }
+    // A node that has gone deaf would drop the healthy voters, and its requests would still arrive.
+    guard var roster, lease.isRunning(at: node.clock), lease.hearsVoters else { return [] }
     change.probes = change.probes.filter { $0.value.until > node.clock }
     func canVote(_ key: MemberKey) -> Bool? {
       key == node.key || lease.listed.contains(key) || roster.newest.voters.contains(key)

@@ -62,7 +62,11 @@ extension Voting {
       roster?.sets.allSatisfy({ $0.hasMajority(present) }) != true
     else { return false }
     guard !canvass.isForced else { return true }
-    let isCutOff = canvass.isInMinority || pass.hasObjection
+    // A node that had a lease when voters ended knows best which members are only silent.
+    let isWitness =
+      records.voters.contains(where: records.isCountedOut)
+      && records.voters.allSatisfy { present.contains($0) || records.isCountedOut($0) }
+    let isCutOff = canvass.isInMinority || pass.hasGaps || pass.hasObjection && !isWitness
     guard !canvass.isSearching || roster != nil, !isCutOff || Mutation.lockIgnoresMinority.isEnabled
     else { return false }
     // Another founder may have been listed by the same members, without knowing this node.

@@ -173,7 +173,7 @@ extension Voting {
     if !Mutation.rosterDropsEpoch.isEnabled { highestEpoch = max(highestEpoch, vote.highestEpoch) }
     learn(vote.roster, isActive: vote.isActive, node)
     if !vote.isVisitor { change.recordAnswer(from: member, node) }
-    canvass.handle(vote, sequence, from: member, now: node.clock)
+    canvass.handle(vote, sequence, from: member, node)
     guard vote.roster == roster else { return nil }
     records.recordReports(vote.endedVoters)
     countOut(node)
