@@ -92,6 +92,8 @@ halt KILL 7001
 settles 2 "kill -9"
 start "$new" 7001 7000
 settles 3 "it returns"
+# Until the killed voter is replaced, the others need each other.
+sleep 4
 halt STOP 7002
 settles 2 "a pause"
 kill -CONT "${workers[7002]}"

@@ -32,7 +32,8 @@ extension AnswerText {
       let name =
         majority.string("election") == nil ? "ring \(word("ring"))" : "election \(word("election"))"
       let states = ["reached": "has a majority", "starting": "waiting for its first majority"]
-      let votes = "\(word("votes")) of \(size) votes, \(word("needed")) needed"
+      let votes =
+        size == 0 ? "no voters yet" : "\(word("votes")) of \(size) votes, \(word("needed")) needed"
       lines.append("\(name): \(states[word("state")] ?? "NO MAJORITY") (\(votes))")
       for mistake in majority.list("mistakes") + majority.list("warnings") {
         let text = ["reason", "fix"].compactMap(mistake.string).joined(separator: "; ")

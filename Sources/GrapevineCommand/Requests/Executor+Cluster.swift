@@ -73,9 +73,11 @@ extension Executor {
       return try await group.next() ?? nil
     }
     guard let names else {
-      throw CommandError("not all live members have answered in time: raise --timeout")
+      throw CommandError(
+        "the cluster has neither got a lease nor new voters in time: raise --timeout"
+      )
     }
-    let list = names.map(ByteText.word).joined(separator: ", ")
+    let list = names.map(\.printable).joined(separator: ", ")
     let text = names.isEmpty ? "enough voters answer: nothing has changed" : "gave up \(list)"
     return SessionLine("recovered", text, ["abandoned": names])
   }

@@ -6,7 +6,7 @@ extension Engine {
   /// Whether the others would have to found a new roster if this node left now.
   ///
   /// That ends with a `leaseRenewed` event, once the node has announced that it is leaving.
-  package var isLastVoter: Bool { roster != nil && locks.voting.isLastVoter(node) }
+  package var isNeededAsVoter: Bool { roster != nil && locks.voting.isNeededAsVoter(node) }
 
   /// The names of the voters that ``abandonMissingVoters(now:)`` gave up; nil while it runs.
   package var abandonedVoters: [String]? {

@@ -35,6 +35,34 @@ import Testing
     #expect(ring.holders == [0] && ring.status(at: 2).obstacle == .searching)
   }
 
+  @Test(arguments: [0, 1]) func `one of two seeds takes no lock when it boots cut off`(seed: Int)
+    throws
+  {
+    let ring = try SimulatedRing(count: 3)
+    try ring.claim(at: 2)
+    ring.simulation.crash(seed)
+    ring.simulation.isolate([seed])
+    try ring.restart(seed, seeds: [0, 1])
+    try ring.claim(at: seed, for: 30)
+    #expect(ring.holders == [2])
+    ring.simulation.checksLocks = false
+    ring.simulation.mutate(seed) { $0.abandonMissingVoters(now: $1) }
+    try ring.run(2)
+    let names = ring.simulation.read(seed) { engine, _ in engine.abandonedVoters }
+    #expect(ring.holders == [seed, 2] && names == ["the silent seeds and members"])
+  }
+
+  @Test func `the operator's call outlasts the last lease`() throws {
+    let ring = try SimulatedRing(count: 3)
+    for node in 1...2 { ring.simulation.crash(node) }
+    try ring.run(0.1)
+    let visitor = try ring.addVisitor(seeds: [0])
+    try ring.run(0.1)
+    ring.simulation.mutate(visitor) { $0.abandonMissingVoters(now: $1) }
+    try ring.claim(at: 0, for: 20)
+    #expect(ring.holders == [0])
+  }
+
   @Test func `nodes found no cluster while a member that they know waits for its seeds`() throws {
     let ring = try SimulatedRing(count: 0)
     ring.simulation.start(ring.simulation.add(name: "node-0"), seeds: ["unknown.test"])

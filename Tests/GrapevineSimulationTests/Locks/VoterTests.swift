@@ -267,7 +267,7 @@ import Testing
     let start = try #require(ring.leaseTerm(at: 0)).lowerBound
     ring.simulation.leave(1)
     try ring.simulation.mutate(2) { try $0.beginLeaving(now: $1) }
-    var isLast: Bool { ring.simulation.read(2) { engine, _ in engine.isLastVoter } }
+    var isLast: Bool { ring.simulation.read(2) { engine, _ in engine.isNeededAsVoter } }
     try ring.claim(at: 0, for: 2)
     #expect(isLast && ring.holders == [0])
     try ring.run(3)
@@ -275,6 +275,22 @@ import Testing
     ring.simulation.leave(2)
     try ring.run(5)
     #expect(ring.holders == [0] && ring.leaseTerm(at: 0)?.lowerBound == start)
+  }
+
+  @Test func `a voter that leaves just after a host has died waits until both are replaced`() throws
+  {
+    let ring = try SimulatedRing(count: 3)
+    try ring.claim(at: 0)
+    let epoch = ring.epoch(at: 0)
+    ring.simulation.crash(1)
+    try ring.run(1.1)
+    try ring.simulation.mutate(2) { try $0.beginLeaving(now: $1) }
+    for _ in 0..<100 where ring.simulation.read(2, { engine, _ in engine.isNeededAsVoter }) {
+      try ring.run(0.1)
+    }
+    ring.simulation.leave(2)
+    try ring.run(10)
+    #expect(ring.epoch(at: 0) == epoch)
   }
 
   @Test(arguments: [0.3, 1]) func `a cluster finds a holder after a rollout that never waits`(

@@ -46,7 +46,7 @@ import Testing
   }
 
   @Test func `only a seed founds a cluster, once it has tried the others`() throws {
-    try start([[0, 3], [0], [3], []], silent: [3])
+    try start([[0, 1, 3], [0], [3], []], silent: [3])
     #expect(obstacles == [.untried, .unlisted, .untried])
     try simulation.run(for: .seconds(40))
     #expect(obstacles == [nil, nil, .silent])

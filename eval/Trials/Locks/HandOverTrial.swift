@@ -185,7 +185,8 @@ extension HandOverTrial {
   }
 
   private func leave(_ worker: SimulatedWorker, by deadline: Instant) {
-    if simulation.now < deadline, simulation.read(worker.node, { engine, _ in engine.isLastVoter })
+    if simulation.now < deadline,
+      simulation.read(worker.node, { engine, _ in engine.isNeededAsVoter })
     {
       return worker.schedule(after: Self.tick) { [self] in leave(worker, by: deadline) }
     }

@@ -89,7 +89,7 @@ struct Departure: Sendable {
 
   private func handOverVote() async {
     var isNeeded: Bool {
-      hub.isMember && node.runtime.inspectEngine { engine, _ in engine.isLastVoter }
+      hub.isMember && node.runtime.inspectEngine { engine, _ in engine.isNeededAsVoter }
     }
     guard isNeeded else { return }
     if !node.localMember.isLeaving { try? node.announceLeaving() }

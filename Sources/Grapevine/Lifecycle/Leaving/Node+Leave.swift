@@ -28,8 +28,8 @@ extension Node {
   /// 1. The node announces its leave. It skips this if it has no drain period, lock ring or call.
   /// 2. It hands over its locks and leadership, and keeps answering calls meanwhile.
   /// 3. It keeps working for the drain period, unless no other member is live.
-  /// 4. It refuses new calls, and finishes those that it has accepted. If it is the last of the
-  ///    old voters for locks, it votes until the new ones have taken over.
+  /// 4. It refuses new calls, and finishes those that it has accepted. If the other members
+  ///    still need its vote for their locks, it votes until new voters have taken over.
   /// 5. It refuses new writes and messages. It waits for the answers to its own calls, and until
   ///    the live members have its keys and messages.
   /// 6. It notifies live members until three have acknowledged the leave.

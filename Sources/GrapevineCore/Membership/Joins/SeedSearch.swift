@@ -50,7 +50,7 @@ struct SeedSearch: Sendable {
     return endpoints.contains(node.endpoint) || others.contains(.isSelf) ? nil : .unlisted
   }
 
-  /// Returns whether the hosts of most seeds have answered; the lowest address breaks a tie.
+  /// Returns whether the hosts of most seeds have answered; half of them may be cut off.
   private func haveMostAnswered(_ seeds: SeedList, _ node: LocalNode) -> Bool {
     let known = node.liveEndpoints
     let endpoints = Set(
@@ -62,10 +62,7 @@ struct SeedSearch: Sendable {
       known.contains($0) || seeds.contacts[$0]?.outcome?.isAnswer == true
     }
     let nameCount = seeds.addresses.count { seeds.endpoints(of: $0).isEmpty }
-    let margin = 2 * answered.count - endpoints.count - nameCount
-    return margin > 0
-      || margin == 0 && nameCount == 0 && answered.min(by: <) == endpoints.min(by: <)
-      || Mutation.seedsMayBeSilent.isEnabled
+    return 2 * answered.count > endpoints.count + nameCount || Mutation.seedsMayBeSilent.isEnabled
   }
 
   /// Returns what this node says about itself in a hello.

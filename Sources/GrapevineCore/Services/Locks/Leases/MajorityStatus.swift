@@ -65,7 +65,9 @@ extension MajorityStatus {
       switch self {
       case .missingVoters, .minority:
         "restore their hosts or the network; if they are gone for good, run `grapevine recover`"
-      case .searching: "start most of its seeds, or correct them; the first node must list itself"
+      case .searching:
+        "start most of its seeds, and list this node among them; if they are gone for good, "
+          + "run `grapevine recover`"
       case .delay: "find out why the process was paused, or why the network is slow"
       }
     }

@@ -1,6 +1,7 @@
 /// Asks every live member for its roster, and whether a new one may be founded.
 ///
-/// The question is a ``LeaseRequest`` without a ring, so that members which can't vote answer too.
+/// The question is a ``LeaseRequest``, so that members which can't vote answer too. In place of a
+/// ring, it has the asker's number of live members.
 struct Canvass: Sendable {
   struct Pass: Sendable {
     let sequence: SequenceNumber
@@ -35,7 +36,10 @@ struct Canvass: Sendable {
   static var windowSize: Int { 32 }
 
   static func request(isBinding: Bool, _ node: borrowing LocalNode) -> Inquiry.Request {
-    .lease(LeaseRequest(ring: 0, size: 0, interval: node.interval, isPreVote: !isBinding))
+    let count = UInt64(node.members.liveCount)
+    return .lease(
+      LeaseRequest(ring: count, size: 0, interval: node.interval, isPreVote: !isBinding)
+    )
   }
 
   mutating func begin(now: Instant) { if nextDue == .never { nextDue = now } }

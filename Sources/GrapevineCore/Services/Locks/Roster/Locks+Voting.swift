@@ -79,7 +79,7 @@ extension Locks {
   {
     let epoch = memory.nextEpoch(of: LockID(rawValue: 0), above: 0, &node)
     defer { followVoting(&node) }
-    return voting.answerCanvass(of: peer, isBinding: !request.isPreVote, clockEpoch: epoch, &node)
+    return voting.answerCanvass(request, of: peer, clockEpoch: epoch, &node)
   }
 
   mutating func handle(

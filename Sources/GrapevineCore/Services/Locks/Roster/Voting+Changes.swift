@@ -29,16 +29,20 @@ extension Voting {
     return roster.sets.count > 1 || !best.isEmpty && best != roster.newest.voters
   }
 
-  /// Returns whether a set has no voter that stays, while other members stay and may vote.
-  func isLastVoter(_ node: LocalNode) -> Bool {
+  /// Returns whether a set couldn't agree without this node, while others stay and may vote.
+  func isNeededAsVoter(_ node: LocalNode) -> Bool {
     let staying = node.livePeers.filter { key in
       node.members.slot(of: key).map(node.isResident) == true
         && (records.contains(key) || change.probes[key]?.canVote != false)
     }
-    let isCutOff = awakeSince != nil && !lease.hearsVoters
-    let sets = staying.isEmpty || isCutOff ? [] : roster?.sets ?? []
-    return sets.contains {
-      $0.voters.contains(node.key) && !$0.voters.contains(where: staying.contains)
+    guard let roster, !staying.isEmpty, awakeSince == nil || lease.hearsVoters else { return false }
+    let answering =
+      awakeSince == nil ? node.livePeers : lease.lastVoters + (lease.round?.voters ?? [])
+    return roster.sets.contains { set in
+      let rest = set.voters.filter { $0 != node.key && !records.hasEnded($0) }
+      let able = rest.filter { staying.contains($0) && answering.contains($0) }
+      return set.voters.contains(node.key) && !set.hasMajority(able)
+        && (able.isEmpty || !rest.allSatisfy(answering.contains))
     }
   }
 

@@ -4,14 +4,16 @@ extension Voting {
   ///
   /// Of two members that are about to found a roster, the one that is asked gives way.
   mutating func answerCanvass(
+    _ request: LeaseRequest,
     of peer: MemberKey,
-    isBinding: Bool,
     clockEpoch: LockEpoch,
     _ node: inout LocalNode
   ) -> Vote {
     voter.expire(now: node.clock)
     var agrees = node.members.isLive(peer) && !canvass.isInMinority
-    let isListed = isBinding && node.members.isLive(peer)
+    // An asker that hasn't heard of all members yet may have missed those with a roster.
+    let isListed =
+      !request.isPreVote && node.members.isLive(peer) && request.ring >= node.members.liveCount
     if isListed {
       agrees = voter.remember(peer, for: length.memory(node), now: node.clock) && agrees
       highestEpoch = max(highestEpoch, clockEpoch)
@@ -34,7 +36,6 @@ extension Voting {
     guard let pass = canvass.advance(&outgoing, &node) else { return }
     let pause = node.interval * (1 + node.members.liveCount / Canvass.windowSize)
     canvass.endPass(nextAt: node.clock.advanced(by: pause))
-    if pass.hasMetLease { canvass.isForced = false }
     voter.expire(now: node.clock)
     guard mayFound(after: pass, node) else {
       if roster == nil { obstacle = canvass.isSearching ? .searching : .minority }
@@ -92,7 +93,9 @@ extension Voting {
       sets.insert(.init(number: 0, voters: rest), at: 0)
     }
     if canvass.isForced {
-      canvass.abandoned = names(of: records.voters.filter { !present.contains($0) })
+      let missing = names(of: records.voters.filter { !present.contains($0) })
+      let isCutOff = canvass.isSearching || canvass.isInMinority || pass.hasObjection
+      canvass.abandoned = missing.isEmpty && isCutOff ? ["the silent seeds and members"] : missing
     }
     let floor = max(highestEpoch, roster?.founding ?? 0)
     highestEpoch = memory.nextEpoch(of: LockID(rawValue: 0), above: floor, &node)
@@ -100,6 +103,8 @@ extension Voting {
   }
 
   func names(of voters: [MemberKey]) -> [String] {
-    voters.map { records.name(of: $0) ?? "a member that this node never met" }.sorted()
+    let known = voters.compactMap(records.name).sorted()
+    return known
+      + (known.count < voters.count ? ["\(voters.count - known.count) of unknown name"] : [])
   }
 }

@@ -69,6 +69,8 @@ struct Voting: Sendable {
       ? other.founding > roster?.founding ?? 0 : isActive
     {
       setRoster(other, node)
+      // Otherwise the next vote from the losing roster would turn this node back.
+      if isActive { votedUntil = node.clock.advanced(by: length.memory(node)) }
     }
   }
 
@@ -134,7 +136,9 @@ extension Voting {
     if let failure = lease.failOverdueRound(now: node.clock) {
       if lease.term == nil { canvass.begin(now: node.clock) }
       let missing = records.voters.filter { !lease.lastVoters.contains($0) }
-      obstacle = missing.isEmpty ? .delay : .missingVoters(names(of: missing))
+      let silent = missing.filter { !records.hasEnded($0) }
+      obstacle =
+        missing.isEmpty ? .delay : .missingVoters(names(of: silent.isEmpty ? missing : silent))
       return failure
     }
     guard let roster else {
