@@ -82,8 +82,8 @@ package final class IslandTrial {
   }
 
   func leave(_ node: Int) {
-    simulation.leave(node)
-    simulation.schedule(at: simulation.now + Duration.seconds(2)) { [unowned self] _ in crash(node)
+    simulation.leaveWhenUnneeded(node) { [unowned self] in
+      simulation.schedule(at: simulation.now + Duration.seconds(2)) { _ in self.crash(node) }
     }
   }
 

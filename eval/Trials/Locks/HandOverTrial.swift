@@ -173,7 +173,7 @@ extension HandOverTrial {
 
   func restart(_ node: Int) {
     let previous = simulation.read(node) { engine, _ in engine.localID.generation }
-    simulation.restart(node, generation: max(generation, previous + 1))
+    simulation.restart(node, generation: max(generation(at: node), previous + 1))
     startJoining(node)
     if !outsiders.contains(node) { startWorker(at: node) }
   }
@@ -181,21 +181,15 @@ extension HandOverTrial {
   /// Ends the process of a worker that has handed over its keys.
   func retire(_ worker: SimulatedWorker) {
     worker.leaveRing()
-    leave(worker, by: simulation.now + Duration.seconds(10))
-  }
-
-  private func leave(_ worker: SimulatedWorker, by deadline: Instant) {
-    if simulation.now < deadline,
-      simulation.read(worker.node, { engine, _ in engine.isNeededAsVoter })
-    {
-      return worker.schedule(after: Self.tick) { [self] in leave(worker, by: deadline) }
+    simulation.leaveWhenUnneeded(worker.node) { [self] in
+      worker.schedule(after: .milliseconds(500)) { [self] in crash(worker.node) }
     }
-    simulation.leave(worker.node)
-    worker.schedule(after: .milliseconds(500)) { [self] in crash(worker.node) }
   }
 
-  private var generation: UInt64 {
-    let skew = random.below(rules.majorityOf == nil ? 60_000 : 1_000)
+  /// Returns a host's wall clock, which keeps its offset through a restart, but for a small step.
+  private func generation(at node: Int) -> UInt64 {
+    var host = Xoshiro256(seed: simulation.seed &+ UInt64(node) << 32)
+    let skew = random.below(1_000) + (rules.majorityOf == nil ? host.below(60_000) : 0)
     return 1_000 + skew + simulation.now.nanoseconds / 1_000_000
   }
 
@@ -205,7 +199,7 @@ extension HandOverTrial {
     configuration.zone = ZonePlan(seed: simulation.seed)[simulation.nodeIndices.count]
     let node = simulation.add(
       name: "node-\(simulation.nodeIndices.count)",
-      generation: generation,
+      generation: generation(at: simulation.nodeIndices.count),
       configuration: configuration
     )
     startJoining(node)

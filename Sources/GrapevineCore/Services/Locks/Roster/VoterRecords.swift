@@ -47,9 +47,10 @@ struct VoterRecords: Sendable {
     if let index = index(of: key) { records[index].fate = max(records[index].fate, .ended) }
   }
 
-  mutating func recordReports(_ bits: UInt64) {
-    for index in records.indices where bits >> index & 1 == 1 {
-      records[index].fate = max(records[index].fate, .ended)
+  /// Returns the voters whose end is news, among those in a ``Vote/endedVoters``.
+  func news(in bits: UInt64) -> [MemberKey] {
+    records.indices.filter { bits >> $0 & 1 == 1 && records[$0].fate == .unknown }.map {
+      records[$0].key
     }
   }
 

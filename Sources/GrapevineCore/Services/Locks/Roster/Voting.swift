@@ -99,7 +99,7 @@ struct Voting: Sendable {
     lease.abandonRound(nextAt: awakeSince == nil || roster == nil ? .never : node.clock)
   }
 
-  /// Records a member that has left, or whose end this node has seen itself.
+  /// Records a member that has left or ended.
   mutating func recordEnd(of member: MemberKey, _ node: borrowing LocalNode) {
     lease.recordEnd(of: member, node)
     voter.forget(member, now: node.clock)
@@ -179,8 +179,7 @@ extension Voting {
     if !vote.isVisitor { change.recordAnswer(from: member, node) }
     canvass.handle(vote, sequence, from: member, node)
     guard vote.roster == roster else { return nil }
-    records.recordReports(vote.endedVoters)
-    countOut(node)
+    for key in records.news(in: vote.endedVoters) { recordEnd(of: key, node) }
     guard vote.agrees, lease.expects(sequence, from: member, now: node.clock) else { return nil }
     recordSwitch(of: member, node)
     let version = lists[member]?.version
