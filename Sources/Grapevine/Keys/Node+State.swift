@@ -135,7 +135,7 @@ extension Node {
   /// The entry of a member's key, with its version; nil if the member or the key is unknown, or the
   /// key was deleted.
   public func entry(of key: String, member name: String) -> Entry? {
-    runtime.inspectEngine { engine, _ in engine.entry(key, of: name.trimmed) }
+    runtime.driver.withState { $0.engine.entryInPlace(key, of: name.trimmed) }
   }
 
   /// The version of a member's state that this node holds; nil if it doesn't know the member.

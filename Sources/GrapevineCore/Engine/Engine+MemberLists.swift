@@ -26,7 +26,8 @@ extension Engine {
   package mutating func cachedMembers(withEntries: Bool, now: Instant) -> [Member]? {
     guard let index = listIndex(withEntries), !node.members.cachedLists[index].members.isEmpty
     else { return nil }
-    node.members.cachedLists[index].advance(to: now, hasDeparted: liveMemberCount < memberCount)
+    let hasDeparted = node.members.liveCount < node.members.count
+    node.members.cachedLists[index].advance(to: now, hasDeparted: hasDeparted)
     while let name = node.members.cachedLists[index].nextChangedName() {
       let member = member(named: name, withEntries: withEntries, now: now)
       node.members.cachedLists[index].replace(name, with: member)

@@ -55,7 +55,9 @@ extension Engine {
   /// The wrapping sum of all members' hashes; engines with equal fingerprints have the same state.
   package var fingerprint: UInt64 { node.members.fingerprint }
   /// A counter that increases whenever a member comes or goes, or changes address, state or zone.
-  package var membershipChanges: UInt64 { node.members.membershipChanges }
+  ///
+  /// The getter is mutating for the same reason as ``nextDeadlineInPlace``.
+  package var membershipChanges: UInt64 { mutating get { node.members.membershipChanges } }
   package var memberCount: Int { node.members.count }
   package var liveMemberCount: Int { node.members.liveCount }
   /// The number of live members, excluding this node.
@@ -80,11 +82,17 @@ extension Engine {
   }
 
   /// Returns a member's entry for a key in O(1), or nil if it is missing or deleted.
+  @inline(__always)
   package func entry(_ key: String, of name: String) -> Entry? {
     guard let member = node.members.key(named: name), let slot = node.members.slot(of: member),
       let entry = node.members.state(slot).find(key), !entry.isDeleted, !entry.isReserved
     else { return nil }
     return entry.entry
+  }
+
+  /// The same for a caller that holds the engine `inout`; see ``nextDeadlineInPlace``.
+  package mutating func entryInPlace(_ key: String, of name: String) -> Entry? {
+    entry(key, of: name)
   }
 
   /// Returns the user keys that this node has set or deleted after `version`.

@@ -53,7 +53,7 @@ final class PeerPublisher: Sendable {
   func snapshot() -> Snapshot {
     let (runtime, cached) = state.withLock { ($0.runtime, $0.cached) }
     guard let runtime else { return Snapshot(peers: [], changeCount: changeCount) }
-    let counts = runtime.inspectEngine { engine, _ in (changeCount, engine.membershipChanges) }
+    let counts = runtime.driver.withState { (changeCount, $0.engine.membershipChanges) }
     if let cached, (cached.snapshot.changeCount, cached.membershipChanges) == counts {
       return cached.snapshot
     }
