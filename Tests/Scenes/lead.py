@@ -98,12 +98,14 @@ print("--- kill -9 of grapevine")
 candidates[job.host].kill()
 job = ends_with(-signal.SIGKILL, job)
 
-print("--- a pause: the job runs on with a lower epoch, until grapevine wakes")
+print("--- a pause: the job is stopped before the next one starts")
+# Until the killed voter is replaced, the others need each other.
+time.sleep(3)
 paused = job.host
 candidates[paused].send_signal(signal.SIGSTOP)
 wait_for_successor(job)
 time.sleep(0.5)
-assert (job.epoch, paused) in refused()
+assert not refused(), refused()
 candidates[paused].send_signal(signal.SIGCONT)
 job = next_job(job)
 wait_for("the report of the loss", lambda: "the lock was lost" in log(paused))
