@@ -21,6 +21,8 @@ three = lab.hosts[:3]
 rounds = int(sys.argv[2]) if sys.argv[2:] else 5
 URL = f"http://{lab.BRIDGE}:2379"
 GOALS = {"kill -9": 100, "dead host": 4000}
+# After a kill, all 64 processes wake up, and share this machine's processors.
+LARGE_GOALS = {**GOALS, "kill -9": 400}
 
 
 class EtcdElection(Election):
@@ -67,5 +69,5 @@ for hosts, options in [(three, []), (lab.hosts, []), (three, ["--majority-of=3"]
 lab.start(None, ["etcd", f"--data-dir={lab.folder}/etcd", f"--listen-client-urls={URL}",
                  f"--advertise-client-urls={URL}"], stderr=subprocess.DEVNULL)
 series("3 of etcdctl lock --ttl=1", EtcdElection(lab, "etcd", "etcdctl", None), three, 1)
-for name, goal in GOALS.items():
-    assert all(medians[name] <= goal for medians in ours), f"the goal after a {name} is {goal} ms"
+for medians, goals in zip(ours, [GOALS, LARGE_GOALS, GOALS]):
+    assert all(medians[name] <= goal for name, goal in goals.items()), f"{medians} misses {goals}"
