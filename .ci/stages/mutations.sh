@@ -67,8 +67,8 @@ declare -A directed=(
   [lock-ignores-minority]='a minority founds no' [seeds-may-be-silent]='boots while it is cut off'
   [roster-ignores-tie]='first voter of a pair' [roster-drops-epoch]='knew a fast clock'
   [roster-counts-out-late]='count out voters that' [roster-skips-listed]='only a killed voter'
-  [roster-skips-new-set]='only the old voters' [roster-drops-at-once]='only the old voters'
-  [roster-skips-claimants]='only just told' [roster-founds-at-once]='hosts have returned'
+  [roster-skips-new-set]='needs the new voters' [roster-drops-at-once]='only a killed voter'
+  [roster-skips-claimants]='only a killed voter' [roster-founds-at-once]='hosts have returned'
 )
 
 # Some check must notice the mutation $1.

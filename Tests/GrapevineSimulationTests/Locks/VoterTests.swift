@@ -196,40 +196,41 @@ import Testing
     #expect(ring.holders == [others[0]])
   }
 
-  @Test func `a claim waits for a holder that only a killed voter has listed`() throws {
-    let ring = try SimulatedRing(count: 2)
-    let (first, second) = (ring.voters(at: 0)[0][0], ring.voters(at: 0)[0][1])
-    let holder = try ring.addVisitor(seeds: [first])
-    try ring.enter(holder)
-    try ring.claim(at: holder, for: 3)
-    ring.simulation.partition([holder], from: [second])
-    try ring.run(5)
-    #expect(ring.holders == [holder])
-    ring.simulation.crash(first, .process)
-    try ring.claim(at: second, for: 5)
-    #expect(ring.holders == [second])
-  }
-
-  @Test func `a claim waits for a holder that its node has only just told "free"`() throws {
+  /// The claimant has either told the holder "free", or has seen it on the killed voter's list.
+  @Test(arguments: [true, false])
+  func `a claim waits for a holder that only a killed voter has listed`(wasAsked: Bool) throws {
     let ring = try SimulatedRing(count: 0)
     for node in 0...1 { try ring.add(seeds: node == 0 ? [] : [0], isAgent: true) }
-    let (claimant, holder) = (try ring.addVisitor(seeds: [0]), try ring.addVisitor(seeds: [0]))
-    try ring.enter(claimant)
+    let (early, late) = (try ring.addVisitor(seeds: [0]), try ring.addVisitor(seeds: [0]))
+    let (holder, claimant) = (try ring.addVisitor(seeds: [0]), wasAsked ? early : late)
+    try ring.enter(early)
     try ring.run(10)
-    let voters = ring.voters(at: claimant)[0]
+    let voters = ring.voters(at: early)[0]
     ring.simulation.partition([holder], from: [voters[1]])
-    let term = ring.leaseTerm(at: claimant)
-    while ring.leaseTerm(at: claimant) == term { try ring.run(0.01) }
+    let term = ring.leaseTerm(at: early)
+    while ring.leaseTerm(at: early) == term { try ring.run(0.01) }
     // The claimant sees no announcement of the holder in its own ring.
     let other = LockScope(prefix: "other")
     try ring.enter(holder, other)
     ring.simulation.mutate(holder) { $0.claimLock(SimulatedRing.lock, in: other.id, now: $1) }
     try ring.run(0.1)
     #expect(ring.holders == [holder])
+    try ring.enter(late)
+    try ring.run(0.1)
     ring.simulation.isolate([holder])
     ring.simulation.crash(voters[0], .process)
-    try ring.claim(at: claimant, for: 5)
+    try ring.claim(at: claimant, for: 6)
     #expect(ring.holders == [claimant])
+  }
+
+  @Test func `a holder needs the new voters as soon as they are chosen`() throws {
+    let ring = try SimulatedRing(count: 1)
+    try ring.claim(at: 0)
+    for _ in 0..<2 { try ring.add(seeds: [0]) }
+    for _ in 0..<300 where ring.voters(at: 0).last?.count != 3 { try ring.run(0.01) }
+    ring.simulation.isolate([0])
+    try ring.run(2.1)
+    #expect(ring.voters(at: 0)[0] == [0] && ring.holders == [])
   }
 
   @Test func `a holder that reaches only the old voters stops before the new ones go on`() throws {
