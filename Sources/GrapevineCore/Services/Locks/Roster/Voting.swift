@@ -103,6 +103,7 @@ struct Voting: Sendable {
   mutating func recordEnd(of member: MemberKey, _ node: borrowing LocalNode) {
     lease.recordEnd(of: member, node)
     voter.forget(member, now: node.clock)
+    inherited[member] = nil
     records.recordEnd(of: member)
     countOut(node)
   }
