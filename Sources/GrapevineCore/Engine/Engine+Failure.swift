@@ -28,7 +28,11 @@ extension Engine {
   /// crash.
   mutating func handleLivenessClose(_ closure: StreamClosure, on id: StreamID) {
     guard let key = liveness.handleClose(closure, of: id, &node) else { return }
-    if locks.isInUse { locks.voting.records.recordClose(by: key, now: node.clock) }
+    if locks.isInUse {
+      locks.voting.records.recordClose(by: key, now: node.clock)
+      // The member may have joined since the last round.
+      if detector.rings.observers == nil { detector.updateRings(&node) }
+    }
     guard detector.handleExit(of: key, &node) else { return }
     // Members with locks check for themselves, and would only lose time by waiting for this node.
     guard locks.isInUse || !detector.exits.holdMark(about: key, node) else { return }

@@ -31,7 +31,7 @@ extension Engine {
     case .lock(let lock): .lock(locks.answer(lock, to: peer, &node))
     case .locks(let batch): .locks(locks.answer(batch, to: peer, &node))
     case .lease(let lease): locks.answer(lease, to: peer, &node)
-    case .vote(let request): .vote(locks.answer(request, to: peer, &node))
+    case .vote(let request): .vote(answer(request, to: peer))
     case .echo(let echo):
       .echo(Echo(packetSize: min(echo.packetSize, node.configuration.maximumPacketSize)))
     case .report(let checkup, let page):
@@ -61,7 +61,7 @@ extension Engine {
       queries.replication.confirm(by: peer, version: version, sequence: sequence, &node)
     case .lock(let lock): locks.handle([lock], sequence, from: peer, &node)
     case .locks(let batch): locks.handle(batch.items, sequence, from: peer, &node)
-    case .vote(let vote): locks.handle(vote, sequence, from: peer, &node)
+    case .vote(let vote): handle(vote, sequence, from: peer)
     case .lease(let lease): locks.handle(lease, sequence, from: peer, &node)
     case .echo(let echo): queries.checkups.handle(echo, sequence, from: peer, &node)
     case .report(let page): queries.checkups.handle(page, sequence, from: peer, &node)

@@ -38,6 +38,16 @@ extension Engine {
     if locks.voting.isVoter(node) { joins.joining.lookUpMissingSeeds(node) }
   }
 
+  mutating func answer(_ request: VoteRequest, to peer: MemberKey) -> Vote {
+    liveness.watchNow(peer, &node)
+    return locks.answer(request, to: peer, &node)
+  }
+
+  mutating func handle(_ vote: Vote, _ sequence: SequenceNumber, from peer: MemberKey) {
+    locks.handle(vote, sequence, from: peer, &node)
+    if roster != nil { liveness.watchNow(peer, &node) }
+  }
+
   mutating func handleVoterCheck(_ outcome: Result<MemberKey, JoinFailure>, on stream: StreamID) {
     if let key = locks.voting.records.handle(outcome, of: stream, node) { endVoter(key) }
   }

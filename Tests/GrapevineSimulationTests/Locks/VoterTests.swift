@@ -110,6 +110,48 @@ import Testing
     #expect(ring.epoch(at: 0) == epoch && ring.voters(at: 0) == [[0]])
   }
 
+  @Test(arguments: [1, 2], [0.1, 0.3, 0.5, 0.9])
+  func `a holder keeps its lock while newcomers crash in their first second`(
+    count: Int,
+    lifetime: Double
+  ) throws {
+    let ring = try SimulatedRing(count: count)
+    try ring.claim(at: 0)
+    let epoch = ring.epoch(at: 0)
+    for _ in 0..<12 {
+      let newcomers = try (0..<3).map { _ in try ring.add(seeds: [0]) }
+      try ring.run(lifetime)
+      for node in newcomers { ring.simulation.crash(node, .process) }
+    }
+    try ring.run(20)
+    #expect(ring.epoch(at: 0) == epoch)
+  }
+
+  @Test func `a member in a crash loop doesn't hold up a claim`() throws {
+    let ring = try SimulatedRing(count: 2)
+    let looper = try ring.add(seeds: [0])
+    for generation in 3_000..<3_004 as Range<UInt64> {
+      try ring.run(0.3)
+      ring.simulation.crash(looper, .process)
+      try ring.claim(at: 0)
+      #expect(ring.holders == [0])
+      ring.release(at: 0)
+      try ring.restart(looper, seeds: [0], generation: generation)
+    }
+  }
+
+  @Test func `claims stay quick while voters keep coming and being killed`() throws {
+    let ring = try SimulatedRing(count: 2)
+    for node in 2..<30 {
+      try ring.add(seeds: [0])
+      try ring.run(0.3)
+      if node >= 8 { ring.simulation.crash(node - 6, .process) }
+      try ring.claim(at: 0, for: 0.2)
+      #expect(ring.holders == [0])
+      ring.release(at: 0)
+    }
+  }
+
   @Test(arguments: [(25, 1), (0, 300), (10, 300)])
   func `a holder keeps its lock on a bad network`(loss: UInt64, trip: Int) throws {
     let ring = try SimulatedRing(count: 3)

@@ -72,10 +72,7 @@ struct Liveness: Sendable {
         Self.abort(watches.remove(at: index), &node.streams)
         continue
       }
-      guard case .waiting(let time) = watches[index].state, time <= node.clock else { continue }
-      // Another handshake would add to the overload for which packets are waiting.
-      guard node.connections.delay < node.interval.quarter else { continue }
-      watches[index].state = .connecting(node.open(.liveness, to: slot, for: .liveness))
+      connectIfDue(index, to: slot, &node)
     }
     for observation in observations { watch(observation.key, now: node.clock) }
     for key in voters where key != node.key && node.members.isLive(key) {
@@ -83,6 +80,27 @@ struct Liveness: Sendable {
     }
     guard watchesAll, watches.count < node.members.liveCount - 1 else { return }
     for key in node.livePeers { watch(key, now: node.clock) }
+  }
+
+  /// Connects at once to a member that takes part in a round of votes, if the limit allows.
+  ///
+  /// Claims would wait for a newcomer whose exit nobody sees, and it might count as a voter.
+  mutating func watchNow(_ key: MemberKey, _ node: inout LocalNode) {
+    guard node.configuration.fastDetection, node.phase == .active,
+      node.members.liveCount <= Self.limit, key != node.key,
+      let slot = node.members.slot(of: key), node.members.isLive(slot)
+    else { return }
+    watch(key, now: node.clock)
+    if let index = watches.firstIndex(where: { $0.key == key }) {
+      connectIfDue(index, to: slot, &node)
+    }
+  }
+
+  private mutating func connectIfDue(_ index: Int, to slot: Int, _ node: inout LocalNode) {
+    guard case .waiting(let time) = watches[index].state, time <= node.clock else { return }
+    // Another handshake would add to the overload for which packets are waiting.
+    guard node.connections.delay < node.interval.quarter else { return }
+    watches[index].state = .connecting(node.open(.liveness, to: slot, for: .liveness))
   }
 
   private mutating func dropDepartedObservers(_ node: inout LocalNode) {
