@@ -150,7 +150,6 @@ import Testing
       deadline: stage.now + .milliseconds(12),
       now: stage.now
     )
-    stage.engine.claimLock(LockID(prefix: "test", key: "key"), now: stage.now)
     stage.run(for: .milliseconds(6))
     let asked = Set(stage.packets(.request).compactMap(\.member))
     let dead = try #require((0..<100).first { !asked.contains($0) })

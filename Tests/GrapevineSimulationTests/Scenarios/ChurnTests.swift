@@ -24,7 +24,9 @@ import Testing
     let cluster = try ChurnCluster(3, configuration: configuration)
     /// Returns the bytes for tombstones and dormant channels, and the bytes for everything else.
     func sizes() -> (records: Int, others: Int) {
-      let sizes = storageSizes(of: cluster.simulation.engine(at: 1))
+      var sizes = storageSizes(of: cluster.simulation.engine(at: 1))
+      // The dead hosts outnumber the nodes, which must remember that they may be a minority.
+      #expect(sizes.removeValue(forKey: ".minority.losses") ?? 0 < 200 * 80)
       let records = sizes.filter {
         $0.key.hasPrefix(".node.tombstones") || $0.key.hasPrefix(".messaging.dormant")
       }
