@@ -100,12 +100,19 @@ extension IslandTrial {
     report.splits += 1
     simulation.isolate(few.flatMap(\.nodes))
     // One side has most of the voters, but the other may have most of those that they replace.
-    let isChanging = hosts.flatMap(\.nodes).contains {
-      simulation.read($0) { engine, _ in engine.roster?.sets.count ?? 0 } > 1
-    }
-    try checkIsland(few, is: .minority)
+    // A change can begin until the next round, in which a node first misses the others.
+    let (wasChanging, round): (Bool, Duration) = (isRosterChanging, .milliseconds(500))
+    try run(for: round)
+    let isChanging = wasChanging || isRosterChanging
+    try checkIsland(few, is: .minority, after: Self.stopLimit - round)
     try wait("no side has a leader") { isChanging || !leaders.isEmpty }
     simulation.healAll()
+  }
+
+  private var isRosterChanging: Bool {
+    hosts.flatMap(\.nodes).contains {
+      simulation.read($0) { engine, _ in engine.roster?.sets.count ?? 0 } > 1
+    }
   }
 
   private func stop(_ group: [SimulatedHost]) throws(Violation) {
@@ -119,10 +126,14 @@ extension IslandTrial {
     try wait("a host doesn't stop") { !group.contains(where: \.isRunning) }
   }
 
-  private func checkIsland(_ island: [SimulatedHost], is state: Connectivity) throws(Violation) {
+  private func checkIsland(
+    _ island: [SimulatedHost],
+    is state: Connectivity,
+    after delay: Duration = stopLimit
+  ) throws(Violation) {
     let nodes = island.flatMap(\.nodes)
     // The second look can come after the minority wait, and after the lost members have expired.
-    for time in [Self.stopLimit, .seconds(random.index(60))] {
+    for time in [delay, .seconds(random.index(60))] {
       try run(for: time)
       if settings == .minorityWait {
         try wait("the island \(nodes) has no leader") { nodes.count(where: leaders.contains) == 1 }
