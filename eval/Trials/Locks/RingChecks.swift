@@ -44,7 +44,8 @@ final class RingChecks {
   private var stableSince: Instant?
   private var allowsLongGapsUntil = Instant.zero
   private var changedAt = Instant.zero
-  private var moveCount = 0
+  /// The moves of this episode, or nil once members have had to stand in for a newcomer.
+  private var moveCount: Int? = 0
   /// The nodes that some member has declared down in this episode.
   private var declaredDown: Set<MemberID> = []
   /// Whether some links delay packets for longer than a round of votes may take.
@@ -170,7 +171,7 @@ extension RingChecks {
 
   func workStarted(on lock: LockID, by worker: SimulatedWorker) {
     trial.report.starts += 1
-    moveCount += 1
+    moveCount? += 1
     recordChange()
     if worker.work.count(where: { $0.ticket.lock == lock }) > 1 {
       fail(.exclusion, worker.node, "runs the work of \(name(of: lock)) twice")
@@ -188,7 +189,14 @@ extension RingChecks {
         fail(.exclusion, worker.node, "works on \(name(of: lock)) while node \(other.node) drains")
       }
     }
-    guard trial.sharesEvenly else { return }
+    // With longer leases, a newcomer can lack one for longer than a leaving holder waits for it.
+    let lacksLease = trial.workers.contains { other in
+      other.isServing
+        && simulation.read(other.node) { engine, _ in engine.leaseTerm(in: HandOverTrial.scope.id) }
+          == nil
+    }
+    if lacksLease, extraMemory > .zero { moveCount = nil }
+    guard trial.sharesEvenly, let moveCount else { return }
     func share(among count: Int) -> Int { (trial.ringKeys.count + count - 1) / count }
     let moveLimit = joins * share(among: members + 1) + leaves * share(among: members)
     // Allow some slack. If a change begins while the previous change is still draining, the plan
@@ -296,8 +304,9 @@ extension RingChecks {
     gapBeganAt[key.lock] = beganAt
     let gap = Duration(simulation.now.since(beganAt))
     trial.report.longestGap = max(trial.report.longestGap, gap)
-    let limit =
-      extraMemory + (simulation.now < allowsLongGapsUntil ? Self.longGapLimit : Self.gapLimit)
+    // A member without a lease may have to wait for two changes of the voters.
+    let isLong = simulation.now < allowsLongGapsUntil
+    let limit = isLong ? Self.longGapLimit + extraMemory * 2 : Self.gapLimit + extraMemory
     if gap > limit { fail(.progress, 0, "\(key.name) has had no holder for \(limit)") }
   }
 }
