@@ -19,3 +19,4 @@ patience=$((1800 + seeds)) evaluated simulate-locks --islands --seed "$fresh" --
 patience=$((1800 + seeds)) evaluated simulate-messages --seed "$fresh" --runs "$seeds"
 patience=$((1800 + seeds)) evaluated survey --nodes 64 --seed "$fresh" --runs "$seeds"
 patience=$((1800 + seeds)) evaluated survey-services --seed "$fresh" --runs "$seeds"
+patience=$((1800 + seeds)) evaluated survey-services --bank --seed "$fresh" --runs "$seeds"

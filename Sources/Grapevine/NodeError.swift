@@ -155,11 +155,13 @@ extension NodeError {
     NodeError(.left, value: name, reason: "the node has left: start a new one to rejoin")
   }
 
-  static func lockNotHeld(_ key: String) -> NodeError {
+  static func lockNotHeld(_ key: String, isTakenHere: Bool) -> NodeError {
     NodeError(
       .lockNotHeld,
       value: key,
-      reason: "timed out before this node owned and held the key"
+      reason: isTakenHere
+        ? "timed out, because another `lock` or a `serve` call of this node has the key"
+        : "timed out before this node owned and held the key"
     )
   }
 

@@ -88,7 +88,7 @@ extension NodeHub {
       "work outlasts the drain period, so it may run beside that of the next holder",
       [
         "ring": ring, "key": key, "drain": drain.readable,
-        "fix": "end the work sooner when it is cancelled, or pass a longer `drain`",
+        "fix": "end the work sooner when it is cancelled; if you pass a `drain`, raise it",
       ]
     )
   }

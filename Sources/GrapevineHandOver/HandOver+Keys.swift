@@ -39,12 +39,8 @@ extension HandOver {
   private mutating func evaluate(_ entry: inout KeyEntry, _ alarm: inout Alarm) -> ListedLock.State
   {
     checkLoad(&entry, &alarm)
-    if entry.isInUse, mustHandOver(&entry, &alarm) { drain(&entry, atMost: timing.drain) }
-    if case .draining(_, _, _, let deadline) = entry.stage,
-      entry.workCount ?? 0 == 0 || alarm.hasPassed(deadline)
-    {
-      release(&entry)
-    }
+    if entry.isInUse, mustHandOver(&entry, &alarm) { drain(&entry) }
+    checkDrain(&entry, &alarm)
     let isStuck = checkStragglers(&entry, &alarm)
     guard !entry.hasLock else { return .held }
     recordHolder(of: &entry)
@@ -118,7 +114,7 @@ extension HandOver {
     // A member that takes its keys one by one gets a drain period more.
     guard view.rules.loadsKeys, let gainAt = view.lastBulkGain(of: designated) else { return true }
     return alarm.hasPassed(gainAt.advanced(by: timing.takeoverTimeout))
-      || hasWaited(timing.takeoverTimeout + timing.drain, &entry, &alarm)
+      || hasWaited(timing.takeoverTimeout + timing.patience, &entry, &alarm)
   }
 
   /// Returns whether this node should acquire a key.
@@ -196,12 +192,25 @@ extension HandOver {
 // MARK: Draining and releasing
 
 extension HandOver {
-  /// Cancels the work under a held lock, and keeps the lock for at most `limit` longer.
-  mutating func drain(_ entry: inout KeyEntry, atMost limit: TimeAmount) {
+  /// Cancels the work under a held lock, and keeps the lock until that work has ended.
+  mutating func drain(_ entry: inout KeyEntry) {
     guard case .held(let ticket, let epoch) = entry.stage else { return }
-    guard limit > .zero, entry.workCount ?? 0 > 0 else { return release(&entry) }
-    entry.stage = .draining(ticket, epoch: epoch, since: now, deadline: now.advanced(by: limit))
+    guard timing.drain > .zero, entry.hasWork else { return release(&entry) }
+    entry.stage = .draining(ticket, epoch: epoch, since: now, isReported: false)
     actions.append(.drain(ticket))
+  }
+
+  /// Releases a draining lock whose work or drain period has ended, or reports that it is late.
+  private mutating func checkDrain(_ entry: inout KeyEntry, _ alarm: inout Alarm) {
+    guard case .draining(let ticket, let epoch, let since, let isReported) = entry.stage else {
+      return
+    }
+    guard entry.hasWork else { return release(&entry) }
+    guard alarm.hasPassed(since.advanced(by: timing.patience)) else { return }
+    // A load that is given up loses nothing.
+    guard timing.drain == .max, entry.load == nil else { return release(&entry) }
+    if !isReported { actions.append(.reportDelay(ticket, key: entry.key.name)) }
+    entry.stage = .draining(ticket, epoch: epoch, since: since, isReported: true)
   }
 
   mutating func release(_ entry: inout KeyEntry) {
@@ -214,12 +223,12 @@ extension HandOver {
   }
 
   func endLock(_ entry: inout KeyEntry) {
-    if let ticket = entry.ticket, let count = entry.workCount, count > 0 {
+    if let ticket = entry.ticket, case let count = entry.work.count, count > 0 {
       var cancelledAt = now
       if case .draining(_, _, let since, _) = entry.stage { cancelledAt = since }
       entry.stragglers.append(.init(ticket: ticket, count: count, cancelledAt: cancelledAt))
     }
     if entry.hasLock { entry.formerHolder = nil }
-    (entry.stage, entry.workCount, entry.waitingSince, entry.load) = (.idle, nil, nil, nil)
+    (entry.stage, entry.work, entry.waitingSince, entry.load) = (.idle, (0, false), nil, nil)
   }
 }

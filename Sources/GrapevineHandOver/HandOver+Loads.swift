@@ -41,10 +41,11 @@ extension HandOver {
       decline(&entry, hang: .zero)
       return release(&entry)
     }
-    if let index = entry.formerHolder.flatMap({ view.directory.index(of: $0.id) }),
-      view.members[index].failsToLoad
-    {
-      entry.formerHolder = nil
+    if let former = entry.formerHolder {
+      // The key may have grown, so a holder that is gone counts only against its replacement.
+      let isReplacement = former.isLeaving && intake.loadedAt == nil
+      let member = view.directory.index(of: former.id).map { view.members[$0] }
+      if member?.failsToLoad ?? !isReplacement { entry.formerHolder = nil }
     }
     // Loads may wait for each other, so any load that finishes is progress for all.
     let start = max(load.startedAt, intake.loadedAt ?? .zero, stalledAt)
@@ -53,7 +54,7 @@ extension HandOver {
     entry.load?.isReported = true
     guard let generousLimit = timing.loadLimit else { return }
     let hasTaker = view.hasOtherTaker(of: entry.key, isProven: true)
-    let knownTime = hasTaker ? entry.formerHolder?.loadTime : nil
+    let knownTime = hasTaker ? entry.formerHolder?.longestLoad : nil
     let usualLimit = knownTime.map { 4 * $0 } ?? generousLimit
     guard alarm.hasPassed(start.advanced(by: usualLimit)) else { return }
     let limit = max(load.timeLimit, usualLimit)
@@ -73,7 +74,7 @@ extension HandOver {
     guard view.rules.loadsKeys, let index = view.directory.holder(of: entry.key.lock),
       index != view.ownIndex, case let holder = view.members[index]
     else { return }
-    entry.formerHolder = holder.longestLoad > .zero ? (holder.id, holder.longestLoad) : nil
+    entry.formerHolder = holder.longestLoad > .zero ? holder : nil
   }
 
   /// Ends a pause if another member's loads work again, because the storage may be back.
@@ -93,7 +94,7 @@ extension HandOver {
   /// Returns the load of a key that has just been granted, if the ring has loads.
   func makeLoad() -> KeyEntry.Load? {
     // The limit doubles, so that a load that is merely slow succeeds in the end.
-    let limit = max(timing.drain, timing.takeoverTimeout, 2 * intake.longestHang)
+    let limit = max(timing.patience, timing.takeoverTimeout, 2 * intake.longestHang)
     let load = KeyEntry.Load(startedAt: now, timeLimit: limit, concurrency: counts.loading + 1)
     return view.rules.loadsKeys ? load : nil
   }

@@ -64,6 +64,7 @@ enum RingPhase {
 /// Running counts of the key entries by state.
 struct KeyCounts: Sendable {
   private(set) var held = 0
+  private(set) var awaitingUnlock: Int = 0
   private(set) var inDemand = 0
   private(set) var stopped = 0
   private(set) var acquiring = 0
@@ -74,6 +75,7 @@ struct KeyCounts: Sendable {
 
   mutating func add(_ entry: borrowing KeyEntry, _ factor: Int) {
     if entry.hasLock { held += factor }
+    if entry.awaitsUnlock { awaitingUnlock += factor }
     if entry.isInDemand { inDemand += factor }
     if entry.isRecentlyStopped { stopped += factor }
     if entry.acquiringSince != nil { acquiring += factor }
@@ -106,7 +108,7 @@ extension HandOver {
     for lock in locks { change(lock) { _, _ in } }
     // A successor may never get a lease, and the work should end while this node still has its own.
     if view.isLeaving, snapshot.isLeaseAtRisk, counts.held > 0 {
-      changeAll { entry, ring in ring.drain(&entry, atMost: ring.timing.drain) }
+      changeAll { entry, ring in ring.drain(&entry) }
     }
     announcer.setAudience(
       clusterSize: snapshot.clusterSize,
@@ -174,31 +176,24 @@ extension HandOver {
           guard entry.serverCount == 0 else { return }
           entry.isRecentlyStopped = !entry.isAwaited
           if !entry.hasLock { entry.waitingSince = nil }
-          ring.drain(&entry, atMost: ring.timing.stopDrain)
+          ring.drain(&entry)
         }
       }
     }
   }
 
   /// Stops accepting keys, and releases each lock as soon as its work has ended.
-  ///
-  /// A lock that never ran any work is kept until the ring ends, because its user may rely on it
-  /// without calling `perform`.
   package mutating func beginClosing(now: Instant) {
     guard phase == .active else { return }
     phase = .closing
-    withInput(now) { ring in
-      ring.changeAll { entry, ring in
-        if entry.workCount != nil { ring.drain(&entry, atMost: ring.timing.stopDrain) }
-      }
-    }
+    withInput(now) { $0.changeAll { entry, ring in ring.drain(&entry) } }
   }
 
   /// Makes a stop that begins now fit into `timeout`, even if the next holders load slowly.
   package mutating func limitStop(to timeout: TimeAmount, now: Instant) {
     // The last quarter is for the stop's other steps.
     let end = now.advanced(by: timeout - timeout.quarter)
-    stop = (end - min(timing.drain, timeout.half), end)
+    stop = (end - min(timing.patience, timeout.half), end)
     withInput(now) { $0.evaluateAll() }
   }
 
@@ -215,7 +210,7 @@ extension HandOver {
 
   /// Cancels a lock's work, and releases the lock when the work has ended.
   package mutating func drain(_ ticket: LockTicket, now: Instant) {
-    change(ticket, now: now) { entry, ring in ring.drain(&entry, atMost: ring.timing.stopDrain) }
+    change(ticket, now: now) { entry, ring in ring.drain(&entry) }
   }
 
   /// Registers a task that runs under a lock, or returns false if the lock is draining or has
@@ -224,15 +219,20 @@ extension HandOver {
     guard let entry = entries[ticket.lock], entry.isInUse, entry.ticket == ticket else {
       return false
     }
-    entries[ticket.lock]?.workCount = (entry.workCount ?? 0) + 1
+    entries[ticket.lock]?.work.count += 1
     return true
+  }
+
+  /// Keeps a lock for a `lock` call, whose work the ring can't cancel; a grant does so by itself.
+  package mutating func setPinned(_ isPinned: Bool, _ ticket: LockTicket, now: Instant) {
+    change(ticket, now: now) { entry, _ in entry.work.isPinned = isPinned }
   }
 
   package mutating func endWork(_ ticket: LockTicket, now: Instant) {
     withInput(now) { ring in
       ring.change(ticket.lock) { entry, ring in
         if entry.ticket == ticket {
-          entry.workCount? -= 1
+          entry.work.count -= 1
         } else if let index = entry.stragglers.firstIndex(where: { $0.ticket == ticket }) {
           entry.stragglers[index].count -= 1
           if entry.stragglers[index].count == 0, entry.stragglers.remove(at: index).isLost {
@@ -270,6 +270,7 @@ extension HandOver {
     }
     change(ticket, now: now) { entry, ring in
       entry.stage = .held(ticket, epoch: epoch)
+      entry.work.isPinned = entry.isAwaited
       (entry.isAwaited, entry.hasHadHolder, entry.waitingSince) = (false, true, nil)
       entry.load = ring.makeLoad()
       if entry.load == nil { ring.intake.recordSuccess() }
@@ -314,8 +315,8 @@ extension HandOver {
     entries[ticket.lock]?.stragglers.contains { $0.ticket == ticket } == true
   }
 
-  /// Whether the node is about to leave and no longer holds any lock.
-  package var hasHandedOver: Bool { counts.held == 0 && view.isLeaving }
+  /// Whether the node is about to leave and holds only locks that wait for an `unlock`.
+  package var hasHandedOver: Bool { counts.held == counts.awaitingUnlock && view.isLeaving }
 
   /// Returns another member that holds `key`, according to the latest announcements.
   package mutating func otherHolder(of key: RingKey) -> RingMember? {

@@ -23,18 +23,18 @@ package enum HandOverAction: Sendable {
   case reportStop(LockID)
   /// Report that work under an ended lock has outlasted the drain period.
   case reportOverrun(LockTicket, key: String)
+  /// Report that work keeps a key from moving, in a ring without a drain period.
+  case reportDelay(LockTicket, key: String)
   case reportStuckLoad(key: String)
   case announce(RingValue)
 }
 
 /// The timeouts of a ring member, for its own work and for other members.
 package struct HandOverTiming: Sendable {
-  /// How long cancelled work keeps its lock while another member waits for the key.
+  /// How long cancelled work keeps its lock; `max` unless the program has set a drain period.
   let drain: TimeAmount
-  /// How long cancelled work keeps its lock when this node stops serving.
-  ///
-  /// There is no limit if the ring has no drain period.
-  let stopDrain: TimeAmount
+  /// How long cancelled work is expected to take at most, and is awaited after its lock is lost.
+  package let patience: TimeAmount
   /// How long cancelled work may run before it counts as stuck and other members stand in.
   let stuckThreshold: TimeAmount
   /// How long to wait for another member to acquire a key; that member may be new or have crashed.
@@ -49,24 +49,21 @@ package struct HandOverTiming: Sendable {
   /// With nil, as in the survey's control runs, no load is ever given up.
   package var loadLimit: TimeAmount? = .seconds(300)
 
+  package static var defaultPatience: Duration { .seconds(10) }
+
   /// Derives the timeouts from a node's settings; `drain` is nil for a ring without a drain period.
   package init(drain: Duration?, _ configuration: GossipConfiguration) {
     let interval = configuration.interval
-    self.drain = drain.map(TimeAmount.init) ?? .zero
-    stopDrain = drain.map(TimeAmount.init) ?? .max
+    self.drain = drain.map(TimeAmount.init) ?? .max
+    patience = TimeAmount(drain ?? Self.defaultPatience)
     stuckThreshold = TimeAmount(interval * 2)
     takeoverTimeout = TimeAmount(configuration.lockGrace + interval * 6)
     startupGrace = TimeAmount(configuration.lockGrace)
     gossipInterval = TimeAmount(interval)
   }
 
-  /// Returns how long a leaving member can keep a key whose cancelled work takes `time`.
-  package func limit(forWorkOf time: Duration, loadsKeys: Bool = false) -> Duration {
-    Duration(takeoverTimeout + gossipInterval + TimeAmount(time) + (loadsKeys ? drain : .zero))
-  }
-
   /// How long cancelled work may run before it is reported as an overrun.
   ///
   /// Work is reported only after its lock has ended.
-  var overrunThreshold: TimeAmount { drain > .zero ? drain : stuckThreshold }
+  var overrunThreshold: TimeAmount { patience > .zero ? patience : stuckThreshold }
 }

@@ -6,8 +6,8 @@ struct KeyEntry: Sendable {
     case idle
     case acquiring(LockTicket, isQueued: Bool)
     case held(LockTicket, epoch: UInt64)
-    /// The work is cancelled, and the lock is released when the work ends or at the deadline.
-    case draining(LockTicket, epoch: UInt64, since: Instant, deadline: Instant)
+    /// The work is cancelled, and the lock is released when the work or the drain period ends.
+    case draining(LockTicket, epoch: UInt64, since: Instant, isReported: Bool)
   }
 
   /// Cancelled work that is still running although its lock has ended.
@@ -39,8 +39,8 @@ struct KeyEntry: Sendable {
   var serverCount = 0
   /// Whether the key's last `serve` call ended recently, in which case the node declines the key.
   var isRecentlyStopped = false
-  /// The number of tasks running under the current lock, or nil if no task has ever run under it.
-  var workCount: Int?
+  /// The number of tasks that run under the current lock, and whether a `lock` call relies on it.
+  var work: (count: Int, isPinned: Bool) = (0, false)
   var stragglers: [Straggler] = []
   /// Whether the node has seen a holder of the key.
   var hasHadHolder = false
@@ -52,8 +52,8 @@ struct KeyEntry: Sendable {
   /// limit.
   var acquiringSince: Instant?
   var isInBacklog: (acquisitions: Bool, loads: Bool) = (false, false)
-  /// The last other holder, and the longest of its loads; nil once this node has tried the key.
-  var formerHolder: (id: MemberID, loadTime: TimeAmount)?
+  /// The last other holder, if it has loaded any key; nil once this node has tried this one.
+  var formerHolder: RingMember?
   /// The load under the current lock, until it succeeds.
   var load: Load?
   /// After a failure: until when the node declines the key, and when it may ask its store again.
@@ -84,6 +84,11 @@ struct KeyEntry: Sendable {
   var isInUse: Bool {
     if case .held = stage { true } else { false }
   }
+
+  var hasWork: Bool { work.count > 0 || work.isPinned }
+
+  /// Whether the key is to move, and only waits for an `unlock`.
+  var awaitsUnlock: Bool { hasLock && !isInUse && work.count == 0 }
 
   var isInDemand: Bool { isAwaited || serverCount > 0 || isInUse }
 

@@ -22,6 +22,8 @@ package struct CallChain: Sendable, Equatable {
 
   package func contains(_ call: CallID) -> Bool { calls.contains(call) }
 
+  func intersects(_ others: Set<CallID>) -> Bool { calls.contains(where: others.contains) }
+
   package mutating func append(_ call: CallID) { calls = calls.suffix(Self.limit - 1) + [call] }
 
   /// Returns a call's context: this chain, and then as many of the trace's fields as fit.

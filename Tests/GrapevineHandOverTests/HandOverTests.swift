@@ -14,8 +14,13 @@ private struct LoneMember {
   private(set) var tickets: [String: LockTicket] = [:]
   var announcedSizes: [Int] = []
   private(set) var overruns: [String] = []
+  private(set) var delays: [String] = []
 
-  init(_ configuration: GossipConfiguration = .init(), loadsKeys: Bool = false) throws {
+  init(
+    _ configuration: GossipConfiguration = .init(),
+    loadsKeys: Bool = false,
+    drain: Duration? = .seconds(3)
+  ) throws {
     engine = Engine(
       id: MemberID(name: "a", generation: 1),
       endpoint: Endpoint(ipv4: 1, port: 1),
@@ -27,7 +32,7 @@ private struct LoneMember {
     rules.loadsKeys = loadsKeys
     handOver = HandOver(
       rules: rules,
-      timing: HandOverTiming(drain: .seconds(3), configuration),
+      timing: HandOverTiming(drain: drain, configuration),
       valueSizeLimit: configuration.valueSizeLimit,
       readyAt: .zero,
       now: now
@@ -73,6 +78,7 @@ private struct LoneMember {
     case .grant(let ticket, let key, _): tickets[key] = ticket
     case .release(_, let key, _): tickets[key] = nil
     case .reportOverrun(_, let key): overruns.append(key)
+    case .reportDelay(_, let key): delays.append(key)
     case .announce(let value):
       engine.announce(value, in: scope, now: now)
       switch value {
@@ -144,6 +150,39 @@ struct HandOverTests {
     member.handOver.endWork(ticket, now: member.now)
     member.run()
     #expect(member.tickets["stuck"].map { $0 != ticket } == true)
+  }
+
+  @Test(arguments: [false, true])
+  func `without a drain period, work keeps its key and is reported once`(isBare: Bool) throws {
+    var member = try LoneMember(drain: nil)
+    member.lock(["slow"])
+    let ticket = try #require(member.tickets["slow"])
+    if !isBare {
+      #expect(member.handOver.beginWork(ticket) == true)
+      member.handOver.setPinned(false, ticket, now: member.now)
+    }
+    member.handOver.drain(ticket, now: member.now)
+    member.run(for: .milliseconds(9_999))
+    #expect(member.delays.isEmpty)
+    member.run(for: .seconds(86_400))
+    #expect(member.lists("slow") && member.delays == ["slow"] && member.overruns.isEmpty)
+    if isBare {
+      member.handOver.setPinned(false, ticket, now: member.now)
+    } else {
+      member.handOver.endWork(ticket, now: member.now)
+    }
+    member.run()
+    #expect(member.tickets.isEmpty)
+  }
+
+  @Test func `a load that ignores its cancellation keeps its key for only 10 s`() throws {
+    var member = try LoneMember(loadsKeys: true, drain: nil)
+    member.handOver.startServing([LoneMember.key("a")], now: member.now)
+    member.run()
+    #expect(member.handOver.beginWork(try #require(member.tickets["a"])) == true)
+    member.handOver.stopServing([LoneMember.key("a")], now: member.now)
+    member.run(for: .seconds(10))
+    #expect(member.tickets.isEmpty)
   }
 
   @Test func `an idle member has no deadline`() throws {

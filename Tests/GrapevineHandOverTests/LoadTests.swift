@@ -10,6 +10,8 @@ private struct Pair {
   var handOver: HandOver
   var now: Instant = Instant(nanoseconds: 1)
   var other: RingAnnouncement
+  /// Whether the other server is gone, and a third one has its place.
+  var isOtherReplaced: Bool = false
   private(set) var held: [LockTicket] = []
   private let scope: LockScope = LockScope(prefix: "ring")
   private var engines: [Engine] = ["a", "b"].map {
@@ -26,7 +28,7 @@ private struct Pair {
   init(otherHoldsAll: Bool) throws {
     var rules = try RingRules(prefix: "ring", sharing: keys.map(\.name), majorityOf: nil)
     rules.loadsKeys = true
-    let timing = HandOverTiming(drain: .seconds(10), GossipConfiguration())
+    let timing = HandOverTiming(drain: nil, GossipConfiguration())
     handOver = HandOver(rules: rules, timing: timing, valueSizeLimit: 999, readyAt: .zero, now: now)
     other = RingAnnouncement(.init(rules: rules.fingerprint, isReady: true), locks: [])
     other.locks = keys.prefix(otherHoldsAll ? 8 : 4).map { ListedLock($0.lock, .held) }.sortedByID()
@@ -46,7 +48,7 @@ private struct Pair {
     engines[1].announce(.announcement(other.encoded(sizeLimit: 999)), in: scope, now: now)
     let value = engines[1].snapshot(of: scope, now: now).members[0].announcement
     let member = Member(
-      id: engines[1].localID,
+      id: isOtherReplaced ? MemberID(name: "c", generation: 1) : engines[1].localID,
       address: engines[1].localEndpoint,
       version: 1,
       hasLeft: false,
@@ -79,7 +81,9 @@ private struct Pair {
     case .grant(let ticket, _, _): held.append(ticket)
     case .release(let ticket, _, _): held.removeAll { $0 == ticket }
     case .announce(let value): engines[0].announce(value, in: scope, now: now)
-    case .cancelAcquisition, .drain, .revoke, .reportStop, .reportOverrun, .reportStuckLoad: break
+    case .cancelAcquisition, .drain, .revoke, .reportStop, .reportOverrun, .reportDelay,
+      .reportStuckLoad:
+      break
     }
   }
 }
@@ -93,6 +97,15 @@ struct LoadTests {
     #expect(pair.held == first && !first.isEmpty)
     pair.run(for: 11)
     #expect(pair.held == (hasOne ? [] : first))
+  }
+
+  @Test func `After a crash, a slow load isn't compared with the former holder's`() throws {
+    var pair = try Pair(otherHoldsAll: true)
+    (pair.isOtherReplaced, pair.other.locks) = (true, [])
+    pair.run(for: 1)
+    let first = pair.held
+    pair.run(for: 60)
+    #expect(!first.isEmpty && Set(pair.held).isSuperset(of: first))
   }
 
   @Test(arguments: [false, true])

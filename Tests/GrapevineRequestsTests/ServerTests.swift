@@ -3,70 +3,6 @@ import Testing
 
 @testable import GrapevineCore
 
-/// A server with one loaded shard and a manual clock.
-private struct Bench {
-  var server: Server
-  var now: Instant = Instant(nanoseconds: 1)
-  var started: [Job] = []
-  var log: [String] = []
-  private var lastID: CallID = 0
-
-  init(_ adjust: (inout ServerRules) -> Void = { _ in }) {
-    var rules = ServerRules(runLimit: .max, queueLimit: (90, 90_000))
-    (rules.shardCount, rules.overtime) = (1, .seconds(10))
-    adjust(&rules)
-    server = Server(rules)
-    server.handleGrant(ofShard: 0)
-    server.handleLoaded(shard: 0, now: now)
-  }
-
-  var keys: [String] { started.compactMap(\.request?.key) }
-
-  mutating func ask(_ key: String, timeout: Double = 1, size: Int = 0, within parent: Job? = nil) {
-    let (depth, body) = (parent?.nextDepth ?? 0, ArraySlice<UInt8>(repeating: 0, count: size))
-    let request = ShardRequest(shardCount: 1, key: key, depth: depth, body: body)
-    let sender = MemberID(name: "caller", generation: 1)
-    lastID += 1
-    let call = IncomingCall(
-      id: lastID,
-      message: ClusterMessage(sender: sender, topic: "t", payload: request.bytes),
-      isQuestion: true,
-      receivedAt: now,
-      deadline: now + .seconds(timeout),
-      context: parent?.chain.context(withTrace: []) ?? []
-    )
-    update { $0.receive(call, now: $1) }
-  }
-
-  mutating func end(_ number: Int, throwing: Bool = false) {
-    update { $0.handleEnd(of: number, time: .seconds(1), hasThrown: throwing, now: $1) }
-  }
-
-  mutating func run(for seconds: Double) {
-    let end = now + .seconds(seconds)
-    while server.nextDeadline <= end {
-      now = max(now, server.nextDeadline)
-      update { $0.advance(to: $1) }
-    }
-    now = end
-  }
-
-  mutating func update(_ body: (inout Server, Instant) -> Void) {
-    body(&server, now)
-    for action in server.takeActions() {
-      switch action {
-      case .start(let job): started.append(job)
-      case .cancel(let number): log.append("cancel \(number)")
-      case .refuse(let call, let response):
-        log.append("\(response.isOverload ? "shed" : "refuse") \(call.id)")
-      case .unload: log.append("unload")
-      case .reload: log.append("reload")
-      case .reportStuck: log.append("stuck")
-      }
-    }
-  }
-}
-
 struct ServerTests {
   @Test(arguments: [(1, 0, 45), (100, 0, 60), (100, 4_000, 12)])
   func `A key or a shard gets only its share, and large requests count as several`(
@@ -136,7 +72,7 @@ struct ServerTests {
     var bench = Bench()
     bench.ask("a", timeout: 30)
     bench.update { [poll = bench.started[0]] in $0.markOnlyWaiting(poll, now: $1) }
-    bench.update { $0.drain(shard: 0, within: .seconds(10), now: $1) }
+    bench.update { $0.drain(shard: 0, until: $1 + .seconds(10), now: $1) }
     bench.run(for: 0)
     bench.end(1, throwing: true)
     #expect(bench.log == ["cancel 1", "unload"])
@@ -177,11 +113,102 @@ struct ServerTests {
     #expect(bench.started.last?.number == 3)
   }
 
+  @Test func `Reads run side by side, and neither pass nor overlap a write`() {
+    var bench = Bench { $0.ordersKeys = true }
+    for _ in 1...4 { bench.ask("a") }
+    for reads in [true, true, false] { bench.declare(reads: reads) }
+    bench.end(1)
+    #expect(bench.started.count == 3 && bench.log.isEmpty)
+    bench.end(2)
+    #expect(bench.started.count == 3 && bench.log == ["resume 3"])
+    bench.end(3)
+    bench.declare(reads: true)
+    bench.end(4)
+    #expect(bench.started.count == 4 && bench.server.isIdle)
+  }
+
+  @Test func `A read can ask its own key while a write waits for it`() {
+    var bench = Bench { $0.ordersKeys = true }
+    bench.ask("a")
+    bench.declare(reads: true)
+    bench.ask("a")
+    bench.ask("a", within: bench.started[0])
+    for reads in [false, false] { bench.declare(reads: reads) }
+    #expect(bench.started.map(\.number) == [1, 2, 3] && bench.log.isEmpty)
+    for number in [3, 1] { bench.end(number) }
+    #expect(bench.log == ["resume 2"])
+  }
+
+  @Test func `A write that waits for a read is refused in time, and the read loses nothing`() {
+    var bench = Bench { $0.ordersKeys = true }
+    for (reads, timeout) in [(true, 5.0), (false, 1)] {
+      bench.ask("a", timeout: timeout)
+      bench.declare(reads: reads)
+    }
+    bench.run(for: 0.9)
+    bench.end(2)
+    bench.run(for: 4.2)
+    bench.end(1, throwing: true)
+    #expect(bench.log == ["refuse 2", "cancel 1"] && bench.server.isIdle)
+  }
+
+  @Test func `A request that waits for its key learns in time why, and what would help`() throws {
+    var bench = Bench { $0.ordersKeys = true }
+    for timeout in [30.0, 2] { bench.ask("a", timeout: timeout) }
+    bench.run(for: 1.8)
+    let reason = String(decoding: try #require(bench.responses.first).payload, as: UTF8.self)
+    #expect(reason.contains("for its key behind a request from caller that has run for 1750 ms"))
+    #expect(reason.contains("`onlyWaits`") && bench.log == ["refuse 2"])
+  }
+
+  @Test(arguments: [false, true])
+  func `A move waits for a stuck handler, and its shard's other keys go on`(startsLate: Bool) {
+    var bench = Bench()
+    bench.ask("a")
+    bench.update { $0.drain(shard: 0, until: .never, now: $1) }
+    if startsLate {
+      bench.ask("b")
+      bench.end(1)
+    }
+    let stuck = bench.started.count
+    for _ in 0..<100 {
+      bench.ask("c", timeout: 2)
+      bench.run(for: 1)
+      bench.end(bench.started[bench.started.count - 1].number)
+    }
+    #expect(bench.keys.count { $0 == "c" } == 100 && bench.log == ["cancel \(stuck)", "stuck"])
+    bench.end(stuck)
+    #expect(bench.log.last == "unload")
+  }
+
+  @Test func `A move ends although slow requests keep arriving`() {
+    var bench = Bench()
+    var ends: [Int: [Int]] = [:]
+    for tick in 0..<20 where !bench.log.contains("unload") {
+      let count = bench.started.count
+      for number in ends[tick] ?? [] { bench.end(number) }
+      if tick == 2 { bench.update { $0.drain(shard: 0, until: .never, now: $1) } }
+      bench.ask("\(tick)", timeout: 60)
+      bench.run(for: 1)
+      ends[tick + 5] = bench.started[count...].map(\.number)
+    }
+    #expect(bench.log == ["unload"])
+  }
+
+  @Test func `A lost lock limits the wait for a stuck handler`() {
+    var bench = Bench()
+    bench.ask("a", timeout: 60)
+    bench.update { $0.drain(shard: 0, until: .never, now: $1) }
+    bench.update { $0.handleLockEnd(ofShard: 0, now: $1) }
+    bench.run(for: 9)
+    #expect(bench.log == ["cancel 1", "unload"])
+  }
+
   @Test func `A move sends a key's waiting requests away in their order`() {
     var bench = Bench { $0.ordersKeys = true }
     for _ in 0..<3 { bench.ask("a") }
     bench.run(for: 0.1)
-    bench.update { $0.drain(shard: 0, within: .seconds(10), now: $1) }
+    bench.update { $0.drain(shard: 0, until: $1 + .seconds(10), now: $1) }
     bench.ask("a")
     bench.end(1)
     bench.update { $0.handleLockEnd(ofShard: 0, now: $1) }

@@ -1,4 +1,5 @@
 import GrapevineCore
+import GrapevineSimulation
 import GrapevineTrials
 import TestSupport
 import Testing
@@ -16,6 +17,24 @@ import Testing
       ($0.serverCount, $0.mix.poll, $0.queryTime) = (1, 33, .milliseconds(200))
     }
     #expect(report.failureCount == 0 && report.requestCount > 600)
+  }
+
+  @Test(arguments: [false, true]) func `a bank loses no deposit`(hasFaults: Bool) throws {
+    let report = try ServiceTrial(OrdinaryService(bank: 1, hasFaults: hasFaults)).run()
+    #expect(report.requestCount > 2 * report.failureCount)
+  }
+
+  @Test(.slow, arguments: [false, true])
+  func `a bank loses deposits without order, or in faults without fencing`(hasFaults: Bool) {
+    let violation = #expect(throws: Violation.self) {
+      for seed in 1...20 as ClosedRange<UInt64> {
+        var service = OrdinaryService(bank: seed, hasFaults: hasFaults)
+        service.ordersKeys = hasFaults
+        service.bank?.isFenced = false
+        _ = try ServiceTrial(service).run()
+      }
+    }
+    #expect(violation?.check == "deposits")
   }
 
   @Test(.slow) func `a thousand long polls can wait for one key`() throws {

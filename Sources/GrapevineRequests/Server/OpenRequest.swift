@@ -9,6 +9,11 @@ struct OpenRequest: Sendable {
     case running
   }
 
+  /// What the program has said of the handler.
+  enum Access: Sendable {
+    case writes, reads, waits
+  }
+
   let job: Job
   var stage: Stage = .moving
   var startedAt: Instant = .zero
@@ -16,13 +21,21 @@ struct OpenRequest: Sendable {
   var concurrency: Int = 0
   /// The number of outgoing calls that the handler is waiting for.
   var callCount: Int = 0
-  var onlyWaits: Bool = false
+  var access: Access = .writes
+  /// Whether the handler has its key's turn, but must let the key's readers finish first.
+  var awaitsReaders: Bool = false
+  /// Whether the move of its shard admits other keys while it waits for the handler.
+  var isSlow: Bool = false
   /// Whether a move of its shard must wait for the handler.
   var isInShard: Bool = false
+  /// When a move gives the handler up, because its lock is lost or it may itself await the move.
+  var waitEndsAt: Instant = .never
   var hasTimedOut: Bool = false
   var isCancelled: Bool = false
   /// Whether the node no longer waits for the handler.
   var isAbandoned: Bool = false
+
+  var onlyWaits: Bool { access == .waits }
 
   /// Whether the handler counts toward the limit on handlers.
   var isWorking: Bool {

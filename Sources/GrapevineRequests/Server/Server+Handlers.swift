@@ -36,7 +36,7 @@ extension Server {
   /// Records that a handler changes nothing, and only waits.
   package mutating func markOnlyWaiting(_ job: Job, now: Instant) {
     withInput(now) { server in
-      server.change(job.number) { $0.onlyWaits = true }
+      server.change(job.number) { $0.access = .waits }
       server.endTurn(job)
       guard let request = server.requests[job.number] else { return }
       server.pool?.recordEnd(of: request, hasTimedOut: false, now: server.now)
@@ -46,7 +46,10 @@ extension Server {
 
   /// Lets a handler run on without being awaited or cancelled.
   package mutating func abandon(_ number: Int, now: Instant) {
-    withInput(now) { $0.change(number) { $0.isAbandoned = true } }
+    withInput(now) { server in
+      server.change(number) { $0.isAbandoned = true }
+      if server.isInShard(number) { server.limitWait(for: number) }
+    }
   }
 
   /// Returns whether the caller still waits for a handler's answer.
@@ -65,9 +68,9 @@ extension Server {
       $0.isInShard = job.request != nil
     }
     var deadline = job.call.deadline
-    if let request = job.request, let end = gates[request.shard].move?.deadline {
-      gates[request.shard].move?.add(request, since: now, 1, now: now)
-      deadline = min(deadline, end)
+    if let request = job.request, let move = gates[request.shard].move {
+      gates[request.shard].move?.add(request, isSlow: false, 1)
+      deadline = min(deadline, move.deadline, move.slowTime(ofHandlerSince: now))
     }
     deadlines.set(deadline, for: job.number)
     actions.append(.start(job))
@@ -82,16 +85,19 @@ extension Server {
   /// Applies a handler's deadlines that have passed, and schedules the next one.
   mutating func checkHandler(_ request: OpenRequest) {
     let (number, deadline) = (request.job.number, request.job.call.deadline)
-    let evictedAt = evictionTime(of: request)
+    let (evictedAt, slowAt) = (evictionTime(of: request), slowTime(of: request))
+    let refusedAt = request.awaitsReaders ? Self.refusalTime(of: request.job) : .never
+    if now >= refusedAt { resume(request.job, refusal: turnRefusal(for: request.job)) }
     if now >= deadline {
       recordTimeout(of: request)
-      if rules.overtime == .zero || request.onlyWaits { cancel(number) }
+      if rules.overtime == .zero || request.access != .writes { cancel(number) }
     }
     // A handler that only waits can go on waiting at the next holder.
     if request.onlyWaits, evictedAt < .never { cancel(number) }
+    if now >= slowAt { markSlow(request) }
     if now >= evictedAt {
       cancel(number)
-      leaveShard(request, isHalfDone: true)
+      leaveShard(requests[number] ?? request, isHalfDone: true)
     }
     let stuckAt = stuckTime(of: requests[number] ?? request)
     if now >= stuckAt {
@@ -99,7 +105,8 @@ extension Server {
       change(number) { $0.isAbandoned = true }
       actions.append(.reportStuck(count: counts.abandoned))
     }
-    deadlines.set([deadline, evictedAt, stuckAt].filter { $0 > now }.min() ?? .never, for: number)
+    let times = [deadline, evictedAt, slowAt, refusedAt, stuckAt]
+    deadlines.set(times.filter { $0 > now }.min() ?? .never, for: number)
   }
 
   private mutating func recordTimeout(of request: OpenRequest) {
@@ -131,12 +138,5 @@ extension Server {
       start = max(start, run.upperBound)
     }
     return start.advanced(by: overtime)
-  }
-
-  /// Returns when a move of the handler's shard stops waiting for it.
-  private func evictionTime(of request: OpenRequest) -> Instant {
-    guard request.isInShard, let move = request.job.request.flatMap({ gates[$0.shard].move })
-    else { return .never }
-    return min(move.deadline, request.job.call.deadline.advanced(by: Self.stuckThreshold))
   }
 }

@@ -2,10 +2,12 @@ import GrapevineCore
 
 // Moves waiting requests toward their handlers. None is refused until calls time out.
 extension Server {
-  /// The longest time before its deadline at which a waiting request is refused.
+  /// Returns when a waiting request is refused, a little before its deadline.
   ///
   /// The refusal then reaches the caller in time, who learns that it is safe to ask again.
-  private static var refusalMargin: TimeAmount { .milliseconds(250) }
+  static func refusalTime(of job: Job) -> Instant {
+    job.call.deadline - min(job.call.timeout.eighth, .milliseconds(250))
+  }
 
   /// Takes a request as far as it can go.
   mutating func admit(_ job: Job) {
@@ -42,10 +44,8 @@ extension Server {
     change(job.number) { $0.stage = stage }
     changeLine(stage, of: job) { $0.append(job.number) }
     let hasMargin =
-      stage == .awaitingShard
-      || stage == .awaitingRoom && (pool != nil || wouldExpire(job))
-    let margin = hasMargin ? min(job.call.timeout.eighth, Self.refusalMargin) : .zero
-    deadlines.set(job.call.deadline - margin, for: job.number)
+      stage != .awaitingRoom || pool != nil || wouldExpire(job)
+    deadlines.set(hasMargin ? Self.refusalTime(of: job) : job.call.deadline, for: job.number)
   }
 
   mutating func leaveLine(_ job: Job) {
@@ -66,6 +66,8 @@ extension Server {
     if open.stage == .awaitingShard, let shard = job.request?.shard {
       let name = ShardRequest.name(ofShard: shard, in: job.call.message.topic)
       refuse(job, ShardReply.refusal("\(name) \(gates[shard].obstacle)").response)
+    } else if open.stage == .awaitingTurn {
+      refuse(job, turnRefusal(for: job))
     } else {
       shed(job)
     }
@@ -108,7 +110,7 @@ extension Server {
       && (size < rules.queueLimit.size || count < rules.runLimit)
   }
 
-  private mutating func refuse(_ job: Job, _ response: CallResponse) {
+  mutating func refuse(_ job: Job, _ response: CallResponse) {
     remove(job)
     actions.append(.refuse(job.call, response))
   }
@@ -123,6 +125,7 @@ extension Server {
     case .awaitingTurn:
       guard let index = job.request.flatMap({ turns.index(forKey: $0.keyHash) }) else { return }
       body(&turns.values[index].line)
+      if !job.callers.isEmpty { body(&turns.values[index].nested) }
     case .awaitingRoom: body(&queue)
     case .moving, .running: break
     }

@@ -28,13 +28,14 @@ extension Server {
     }
   }
 
-  /// Lets a loaded shard's handlers finish; the action `unload` follows within `period`.
-  package mutating func drain(shard: Int, within period: TimeAmount, now: Instant) {
+  /// Lets a loaded shard's handlers finish; the action `unload` follows before `end`.
+  package mutating func drain(shard: Int, until end: Instant, now: Instant) {
     withInput(now) { server in
-      var move = ShardMove(drain: period, now: server.now)
+      var move = ShardMove(until: end, now: server.now)
       for open in server.handlers(inShard: shard) {
         guard let request = open.job.request else { continue }
-        move.add(request, since: open.startedAt, 1, now: server.now)
+        move.add(request, isSlow: true, 1)
+        server.change(open.job.number) { $0.isSlow = true }
         server.deadlines.set(now, for: open.job.number)
       }
       server.gates[shard].move = move
@@ -48,7 +49,10 @@ extension Server {
       server.gates[shard].hasLock = false
       guard server.shares.hasRequests(inShard: shard) else { return }
       server.sendAway { $0.request?.shard == shard }
-      for request in server.handlers(inShard: shard) { server.cancel(request.job.number) }
+      for request in server.handlers(inShard: shard) {
+        server.cancel(request.job.number)
+        server.limitWait(for: request.job.number)
+      }
     }
   }
 
@@ -99,15 +103,46 @@ extension Server {
     guard open.isInShard, let request = open.job.request else { return }
     let shard = request.shard
     change(open.job.number) { $0.isInShard = false }
-    if isHalfDone, !open.onlyWaits {
+    if isHalfDone, open.access == .writes {
       gates[shard].outdatedKeys.insert(request.keyHash)
       if gates[shard].move == nil, gates[shard].hasLock { actions.append(.reload(shard: shard)) }
     }
     guard let slowCount = gates[shard].move?.slowKeys.count else { return endTurn(open.job) }
-    gates[shard].move?.add(request, since: open.startedAt, -1, now: now)
+    gates[shard].move?.add(request, isSlow: open.isSlow, -1)
+    gates[shard].move?.recordRun(since: open.startedAt, now: now)
     unloadIfDrained(shard)
     endTurn(open.job)
     if gates[shard].move?.slowKeys.count != slowCount { admitWaiting(atShard: shard) }
+  }
+
+  /// Returns when a move of the handler's shard stops waiting for it.
+  func evictionTime(of open: OpenRequest) -> Instant {
+    guard open.isInShard, let move = open.job.request.flatMap({ gates[$0.shard].move }) else {
+      return .never
+    }
+    let pollEnd = open.onlyWaits ? open.job.call.deadline.advanced(by: Self.stuckThreshold) : .never
+    return min(move.deadline, open.waitEndsAt, pollEnd)
+  }
+
+  /// Has a move give a handler up in time for `unload`, even without a drain period.
+  mutating func limitWait(for number: Int) {
+    let end = now.advanced(by: rules.overtime - rules.overtime.eighth)
+    change(number) { $0.waitEndsAt = min($0.waitEndsAt, end) }
+    deadlines.set(now, for: number)
+  }
+
+  /// Returns when a handler that began during a move stops holding up its shard's other keys.
+  func slowTime(of open: OpenRequest) -> Instant {
+    guard open.isInShard, !open.isSlow, let shard = open.job.request?.shard else { return .never }
+    return gates[shard].move?.slowTime(ofHandlerSince: open.startedAt) ?? .never
+  }
+
+  mutating func markSlow(_ open: OpenRequest) {
+    guard let request = open.job.request else { return }
+    change(open.job.number) { $0.isSlow = true }
+    gates[request.shard].move?.add(request, isSlow: false, -1)
+    gates[request.shard].move?.add(request, isSlow: true, 1)
+    admitWaiting(atShard: request.shard)
   }
 
   private mutating func admitWaiting(atShard shard: Int) {

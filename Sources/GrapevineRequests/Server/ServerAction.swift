@@ -5,6 +5,8 @@ package enum ServerAction: Sendable {
   /// Run the handler, send its response, and report its end.
   case start(Job)
   case cancel(Int)
+  /// Let a handler go on that has waited for its key's readers, or have it send this refusal.
+  case resume(Int, refusal: CallResponse?)
   /// Respond to a call that has reached no handler.
   case refuse(IncomingCall, CallResponse)
   /// The shard's last request has ended.
@@ -22,13 +24,23 @@ package final class Job: Sendable {
   package let call: IncomingCall
   /// The question about a key, or nil for a plain question.
   package let request: ShardRequest?
-  /// The chain that the handler's own calls carry.
-  package let chain: CallChain
+  /// The requests that wait for this one.
+  let callers: CallChain
+  private let takesTurn: Bool
 
   init(number: Int, call: IncomingCall, request: ShardRequest?, takesTurn: Bool) {
-    var chain = CallChain(context: call.context)
+    (self.number, self.call, self.request, self.takesTurn) = (number, call, request, takesTurn)
+    callers = CallChain(context: call.context)
+  }
+
+  /// Whether ``chain`` has any request.
+  package var hasTurns: Bool { takesTurn || !callers.isEmpty }
+
+  /// The chain that the handler's own calls carry.
+  package var chain: CallChain {
+    var chain = callers
     if takesTurn { chain.append(call.id) }
-    (self.number, self.call, self.request, self.chain) = (number, call, request, chain)
+    return chain
   }
 
   /// The depth of the handler's own questions about keys.

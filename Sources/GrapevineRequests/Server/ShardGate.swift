@@ -16,6 +16,7 @@ struct ShardGate: Sendable {
 
   /// Why a request has to wait, as the end of a sentence about the shard.
   var obstacle: String {
+    guard outdatedKeys.isEmpty else { return "waits for its handlers, and will be loaded again" }
     guard move == nil, !isLoaded else { return "is still moving" }
     return failure.map { "failed to load: \($0.reason)" } ?? "is still loading"
   }
@@ -34,16 +35,17 @@ struct ShardMove: Sendable {
   private let startedAt: Instant
   /// The time by which new requests should have ended.
   private let closesAt: Instant
-  /// The number of handlers from before the move, by key.
+  /// The number of handlers from before the move, and of later ones that take long, by key.
   private(set) var slowKeys: [UInt64: Int] = [:]
   /// The number of handlers, by depth.
   private var depthCounts: [UInt8: Int] = [:]
   /// The longest time that a handler has taken which began during the move.
   private var longestTime: TimeAmount = .zero
 
-  init(drain: TimeAmount, now: Instant) {
+  init(until end: Instant, now: Instant) {
+    let drain = end == .never ? .zero : end.since(now)
     startedAt = now
-    deadline = Mutation.serviceSkipsDrain.isEnabled ? now : now.advanced(by: 7 * drain.eighth)
+    deadline = Mutation.serviceSkipsDrain.isEnabled ? now : end - drain.eighth
     closesAt = deadline - drain.eighth.quarter
   }
 
@@ -57,14 +59,21 @@ struct ShardMove: Sendable {
       && now.advanced(by: 2 * longestTime) < closesAt
   }
 
+  /// Returns when a handler counts as slow, in a move that would wait for it without limit.
+  ///
+  /// Each such handler that ends doubles that time, so the move ends if all handlers do.
+  func slowTime(ofHandlerSince start: Instant) -> Instant {
+    deadline < .never ? .never : start.advanced(by: max(Server.stuckThreshold, 2 * longestTime))
+  }
+
   /// Counts a handler in, or with a factor of -1 out.
-  mutating func add(_ request: ShardRequest, since start: Instant, _ factor: Int, now: Instant) {
+  mutating func add(_ request: ShardRequest, isSlow: Bool, _ factor: Int) {
     func add(to count: inout Int?) { count = count == -factor ? nil : (count ?? 0) + factor }
     add(to: &depthCounts[request.depth])
-    if start < startedAt {
-      add(to: &slowKeys[request.keyHash])
-    } else {
-      longestTime = max(longestTime, now.since(start))
-    }
+    if isSlow { add(to: &slowKeys[request.keyHash]) }
+  }
+
+  mutating func recordRun(since start: Instant, now: Instant) {
+    if start >= startedAt { longestTime = max(longestTime, now.since(start)) }
   }
 }

@@ -50,7 +50,7 @@ let work = Task.detached { [node] in
       for number in 0..<12 {
         group.addTask {
           while let lock = try? await ring.lock("shard-\(number)") {
-            await watch(lock, as: node.id.name)
+            try? await lock.perform { [node] in await watch(lock, as: node.id.name) }
           }
         }
       }

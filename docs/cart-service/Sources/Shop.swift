@@ -8,8 +8,7 @@ struct Shop {
   let storage: Storage
 
   func serveCarts(on node: Node) async throws {
-    try await node.serve(Self.carts, handling: .init(concurrencyLimit: 8, ordersKeys: true)) {
-      lock in
+    try await node.serve(Self.carts, handling: .init(concurrencyLimit: 8)) { lock in
       CartShard(lock, storage, counts: try await storage.load(under: lock))
     } answer: { shard, cart, count in
       try await shard.add(count, to: cart)
@@ -36,7 +35,7 @@ actor CartShard {
     (self.lock, self.storage, self.counts) = (lock, storage, counts)
   }
 
-  /// Relies on `ordersKeys`: no other request for the cart runs while this one awaits the storage.
+  /// No other request for the cart runs while this one awaits the storage.
   func add(_ count: Int, to cart: String) async throws -> Int {
     let sum = counts[cart, default: 0] + count
     if count > 0 {

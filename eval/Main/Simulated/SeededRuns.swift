@@ -42,8 +42,11 @@ extension Options {
   func command(repeating seed: UInt64) -> String {
     let program = Simulate.command(withMutations: mutation != nil)
     let fault = mutation.map { " --fault \($0.rawValue)" } ?? ""
-    let mode =
-      drawsIslands ? " --islands" : usesMajority ? " --majority" : drawsBadDays ? " --bad-days" : ""
+    let modes = [
+      (drawsIslands, " --islands"), (usesMajority, " --majority"), (drawsBadDays, " --bad-days"),
+      (drawsBanks, " --bank"),
+    ]
+    let mode = modes.filter(\.0).map(\.1).joined()
     return "\(program) \(scenario.rawValue)\(mode) --runs 1 --seed \(seed)\(fault)"
   }
 }

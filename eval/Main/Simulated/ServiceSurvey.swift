@@ -14,6 +14,7 @@ enum ServiceSurvey {
 
   static func run(_ measurement: Measurement) throws -> Outcome {
     let trace = measurement.options.printsTrace ? Trace { StandardOutput.write(lines: [$0]) } : nil
+    guard !measurement.options.drawsBanks else { return try runBanks(measurement, trace: trace) }
     let runs = try SeededRuns(measurement) { seed in
       let service = OrdinaryService(seed: seed)
       let (protected, control) = try ServiceTrial.compare(service, trace: trace)
@@ -28,6 +29,21 @@ enum ServiceSurvey {
       TextTable.lines(outcome.figures.map { [$0.name, $0.value.line] })
       + overloads(in: runs.reports)
     outcome.add(["results": runs.reports.map(json)])
+    return outcome
+  }
+
+  /// Runs each bank without faults and without fencing, and then with both.
+  private static func runBanks(_ measurement: Measurement, trace: Trace?) throws -> Outcome {
+    let runs = try SeededRuns(measurement) { seed in
+      try [false, true].map {
+        try ServiceTrial(OrdinaryService(bank: seed, hasFaults: $0), trace: trace).run()
+      }
+    }
+    var outcome = runs.outcome(summing: [
+      "deposits": \.[0].requestCount, "unanswered": \.[0].failureCount, "loads": \.[0].loadCount,
+      "deposits_with_faults": \.[1].requestCount, "unanswered_with_faults": \.[1].failureCount,
+    ])
+    outcome.lines = TextTable.lines(outcome.figures.map { [$0.name, $0.value.line] })
     return outcome
   }
 

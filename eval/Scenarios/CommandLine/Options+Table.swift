@@ -279,6 +279,8 @@ extension Options {
       .flag(\.drawsIslands).only(for: [.simulateLocks]),
     Row("--bad-days", "Puts up to a third of the members in trouble, or breaks a link of zones.")
       .flag(\.drawsBadDays).only(for: [.survey]),
+    Row("--bank", "Runs banks whose servers keep changing, and checks that no deposit is lost.")
+      .flag(\.drawsBanks).only(for: [.surveyServices]),
   ]
 
   private static let shardOptions = [

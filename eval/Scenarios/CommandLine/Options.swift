@@ -54,6 +54,7 @@ package struct Options: Sendable, Equatable {
   package var usesMajority: Bool = false
   package var drawsIslands: Bool = false
   package var drawsBadDays: Bool = false
+  package var drawsBanks: Bool = false
   package var keepsGoing = false
   package var mutation: Mutation?
   package var listsFaults = false

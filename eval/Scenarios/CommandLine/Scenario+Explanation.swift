@@ -149,7 +149,9 @@ extension Scenario {
     handlers, timeouts, pools, loads, bursts, database trouble and rollouts. Each runs twice: as \
     in production, and with all protection off. A service is healthy if it fails no request \
     without the protection. It must then fail none with it. docs/internals/requests.md states \
-    the other checks. Each failure prints the command that repeats it.
+    the other checks. With --bank, each service is a bank with default settings. It runs through \
+    joins, stops, rollouts and slow writes, and then with fencing through kills, cuts and pauses \
+    too. Each failure prints the command that repeats it.
     """,
     .ring: """
     Runs real nodes in one process, which serve the keys of one lock ring; up to 4,096 keys are \

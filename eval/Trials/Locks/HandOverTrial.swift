@@ -29,7 +29,7 @@ package final class HandOverTrial {
   let simulation: Simulation
   let ringKeys: [RingKey]
   let rules: RingRules
-  /// The drain period, or nil for a ring without a placement.
+  /// The drain period, or nil if work keeps its key until it has ended.
   let drain: Duration?
   let sharesEvenly: Bool
   var random: Xoshiro256

@@ -185,7 +185,7 @@ extension RingChecks {
     guard case .plan(let members, let joins, let leaves) = expectation else { return }
     for other in trial.workers where other !== worker {
       guard let work = other.work.first(where: { $0.ticket.lock == lock }) else { continue }
-      if simulation.now < (work.cancelledAt ?? .never) + (trial.drain ?? .zero) {
+      if trial.drain.map({ simulation.now < (work.cancelledAt ?? .never) + $0 }) != false {
         fail(.exclusion, worker.node, "works on \(name(of: lock)) while node \(other.node) drains")
       }
     }
@@ -279,7 +279,7 @@ extension RingChecks {
   /// Returns whether work is in the drain period of a lost lock.
   private func isStopping(_ work: SimulatedWorker.Work) -> Bool {
     // The worker hears of the loss one step after the engine.
-    let period = (trial.drain ?? .zero) - .milliseconds(3)
+    let period = (trial.drain ?? HandOverTiming.defaultPatience) - .milliseconds(3)
     return work.lostAt.map { simulation.now < $0 + period } == true
   }
 

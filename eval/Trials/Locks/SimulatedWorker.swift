@@ -90,7 +90,7 @@ extension SimulatedWorker {
     )
     handOver.update(snapshot, now: now)
     let first = handOver.firstAnnouncement()
-    let terms = RingTerms(drain: trial.drain, majorityOf: trial.rules.majorityOf)
+    let terms = RingTerms(drain: Duration(timing.patience), majorityOf: trial.rules.majorityOf)
     simulation.mutate(node) { engine, now in
       try? engine.joinRing(HandOverTrial.scope, terms, announcing: first, now: now)
     }
@@ -247,7 +247,7 @@ extension SimulatedWorker {
       guard handOver?.beginWork(ticket) == true else { return }
       work.append(Work(ticket: ticket, epoch: epoch))
       trial.startWork(under: ticket, on: self)
-    case .reportStuckLoad: break
+    case .reportDelay, .reportStuckLoad: break
     case .drain(let ticket): cancelWork(ticket)
     case .release(let ticket, _, _):
       endLock(ticket)
@@ -332,6 +332,7 @@ extension HandOverAction {
     case .revoke(let ticket): "stops work on lock \(ticket.lock.rawValue)"
     case .reportStop(let lock): "has stopped work on lock \(lock.rawValue)"
     case .reportOverrun(_, let key): "still works on \(key) after the drain period"
+    case .reportDelay(_, let key): "still keeps \(key) for its work"
     case .reportStuckLoad(let key): "still loads \(key)"
     case .announce(.announcement(let value)): "announces \(value.count) bytes"
     case .announce(.changes(let value)): "announces \(value.count) bytes of changes"

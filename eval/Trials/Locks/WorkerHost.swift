@@ -6,7 +6,7 @@ protocol WorkerHost: AnyObject {
   var simulation: Simulation { get }
   var rules: RingRules { get }
   var ringKeys: [RingKey] { get }
-  /// The drain period, or nil for a ring without a placement.
+  /// The drain period, or nil if work keeps its key until it has ended.
   var drain: Duration? { get }
   var givesUpLoads: Bool { get }
 

@@ -13,7 +13,17 @@ package struct OrdinaryService: Sendable {
     case overload
   }
 
+  /// A service whose requests are deposits, and whose servers keep changing.
+  package struct Bank: Sendable, Equatable {
+    /// Whether servers are also killed, cut off and paused.
+    package var hasFaults: Bool
+    package var isFenced: Bool
+    /// The share of the deposits that outlast their callers' timeouts, by up to half a minute.
+    var slowPercent: Int
+  }
+
   package let seed: UInt64
+  package var bank: Bank?
   package var serverCount: Int = 3
   /// The number of shards, or nil for plain questions.
   package var shardCount: Int? = 16
@@ -53,6 +63,18 @@ package struct OrdinaryService: Sendable {
 
   /// Creates a healthy service without any special traits; the seed only decides its requests.
   package init(plain seed: UInt64) { self.seed = seed }
+
+  /// Creates a bank with default settings; only one with faults uses fencing.
+  package init(bank seed: UInt64, hasFaults: Bool) {
+    self.seed = seed
+    var random = Xoshiro256(seed: seed ^ 0x4261_6E6B)
+    bank = Bank(hasFaults: hasFaults, isFenced: hasFaults, slowPercent: random.pick(0, 1, 5))
+    (serverCount, shardCount) = (random.pick(hasFaults ? 2 : 1, 2, 3), random.pick(2, 12))
+    (timeout, lossPercent) = (.seconds(random.pick(1, 3, 10)), random.pick(0, 0, 1))
+    (queryTime, loadTime) = (timeout / random.pick(3, 30, 300), .milliseconds(random.pick(5, 200)))
+    (hotKeyPercent, impatientPercent) = (random.pick(0, 20), random.pick(0, 20))
+    ordersKeys = true
+  }
 
   package init(seed: UInt64) {
     self.seed = seed
@@ -131,7 +153,7 @@ package struct OrdinaryService: Sendable {
 
   /// Whether each request has ample time, even if its shard moves.
   var isComfortable: Bool {
-    shardCount != nil && trouble == nil && largeLoadTime == nil
+    bank == nil && shardCount != nil && trouble == nil && largeLoadTime == nil
       && mix.poll + mix.report + impatientPercent == 0
       && poolSize == nil && !(ordersKeys && hotKeyPercent + mix.nested > 0)
       && timeout >= .seconds(3) && loadTime <= .milliseconds(200)
@@ -164,6 +186,7 @@ package struct OrdinaryService: Sendable {
       share(hotKeyPercent, "for one key"), share(impatientPercent, "impatient"),
       concurrencyLimit.map { "a limit of \($0)" }, ordersKeys ? "ordered keys" : nil,
       hasRollout ? "a rollout" : nil, event,
+      bank.map { "a bank\($0.hasFaults ? " with faults" : ""), \($0.slowPercent) % slow" },
     ]
     return traits.compactMap { $0 }
   }

@@ -9,6 +9,8 @@ struct PlannedRequest {
     /// Takes time without the database.
     case report(TimeAmount)
     case poll(TimeAmount)
+    /// Writes a balance, and can't be taken back.
+    case deposit(TimeAmount)
     /// Makes the request with this index, and waits for it.
     case nested(Int)
   }
@@ -21,6 +23,7 @@ struct PlannedRequest {
   var runCount: Int = 0
   /// Whether its caller was told that it reached no handler.
   var isDenied: Bool = false
+  var isAnswered: Bool = false
 }
 
 /// Plans a service's requests in advance, so that both of its runs get the same ones.
@@ -48,7 +51,8 @@ struct ServiceTraffic {
   }
 
   private mutating func add(at offset: TimeAmount) {
-    let key = random.index(100) < service.hotKeyPercent ? 0 : random.index(1_000)
+    let keyCount = service.bank == nil ? 1_000 : 40
+    let key = random.index(100) < service.hotKeyPercent ? 0 : random.index(keyCount)
     var timeout = service.timeout / (random.index(100) < service.impatientPercent ? 5 : 1)
     var roll = random.index(100)
     func isAmong(_ percent: Int) -> Bool {
@@ -57,7 +61,10 @@ struct ServiceTraffic {
     }
     var work = PlannedRequest.Work.query(random.time(below: 2 * service.queryTime))
     if service.hasEvenQueries { work = .query(service.queryTime) }
-    if isAmong(service.mix.memory) {
+    if let bank = service.bank {
+      let limit = isAmong(bank.slowPercent) ? timeout + .seconds(30) : 2 * service.queryTime
+      work = .deposit(random.time(below: limit))
+    } else if isAmong(service.mix.memory) {
       work = .memory
     } else if isAmong(service.mix.poll) {
       work = .poll(min(service.pollTime, random.time(below: 3 * service.pollTime)))

@@ -10,9 +10,10 @@ extension ServiceTrial {
     case honesty = "a request that counts as not handled never reaches a handler"
     case unload = "handlers run only between a shard's load and its unload"
     case order =
-      "with ordersKeys, a key's requests run one at a time, in the order of their arrival"
+      "a key's requests start in the order of their arrival, and only reads overlap"
     case moves = "a planned move fails no request that has ample time"
     case capacity = "overload leaves most of the capacity, and reloads no shard"
+    case deposits = "no acknowledged deposit is lost"
     case progress = "requests, loads and rollouts come to an end"
   }
 
@@ -43,6 +44,7 @@ extension ServiceTrial {
   func record(_ result: CallResult, of index: Int) {
     let (request, now) = (requests[index], simulation.now)
     requests[index].isDenied = !result.mayHaveBeenHandled
+    requests[index].isAnswered = result.isAnswer
     if !result.mayHaveBeenHandled, request.runCount > 0 {
       fail(.honesty, 0, "request \(index) has run, but its result is \(result)")
     }
@@ -73,6 +75,7 @@ extension ServiceTrial {
   }
 
   func checkOutcome() {
+    if service.bank != nil { checkDeposits() }
     if service.isComfortable, report.failureCount > 0 {
       fail(.moves, 0, "\(report.failureCount) requests have failed")
     }

@@ -25,8 +25,6 @@ package final class ServiceTrial {
     package var shares: [Int] = []
   }
 
-  static var drainPeriod: TimeAmount { .seconds(10) }
-
   let service: OrdinaryService
   let simulation: Simulation
   let rules: RingRules
@@ -38,7 +36,8 @@ package final class ServiceTrial {
   private let isProtected: Bool
   /// The processes by node; the first is the gateway, which only asks.
   private var processes: [SimulatedServer] = []
-  private var random: Xoshiro256
+  var random: Xoshiro256
+  var bank: SimulatedBank
 
   /// Prepares a run; without protection, nothing is shed, limited, cancelled as stuck or given up.
   package init(_ service: OrdinaryService, isProtected: Bool = true, trace: Trace? = nil) throws {
@@ -61,6 +60,7 @@ package final class ServiceTrial {
     (self.rules, ringKeys) = (rules, names.map(rules.key))
     requests = ServiceTraffic(service).requests
     random = Xoshiro256(seed: service.seed)
+    bank = SimulatedBank(isFenced: service.bank?.isFenced == true)
   }
 
   /// Runs the trial.
@@ -89,6 +89,7 @@ package final class ServiceTrial {
     try simulation.run(until: troubleAt)
     if service.trouble == .crash { stop(servers[0].worker) }
     if service.hasRollout { try rollOut() }
+    if let bank = service.bank { try runBankEvents(hasFaults: bank.hasFaults) }
     let count = requests.count { $0.offset != nil }
     try run(until: "each request has a result", report.requestCount == count)
     try run(
@@ -101,7 +102,7 @@ package final class ServiceTrial {
     return report
   }
 
-  private var servers: [SimulatedServer] { processes.dropFirst().filter { !$0.worker.hasExited } }
+  var servers: [SimulatedServer] { processes.dropFirst().filter { !$0.worker.hasExited } }
   private var isLoaded: Bool { servers.reduce(0) { $0 + $1.loadedShards.count } == ringKeys.count }
 
   private func run(until goal: String, _ isReached: @autoclosure () -> Bool) throws(Violation) {
@@ -128,11 +129,13 @@ extension ServiceTrial {
     var rules = ServerRules(runLimit: limit, queueLimit: (isProtected ? 10_000 : 1 << 24, 1 << 40))
     (rules.shardCount, rules.ordersKeys) = (service.shardCount, service.ordersKeys)
     rules.shedsLoad = isProtected
-    if isSharded { rules.overtime = isProtected ? Self.drainPeriod : .max }
+    if isSharded {
+      rules.overtime = isProtected ? TimeAmount(HandOverTiming.defaultPatience) : .max
+    }
     return rules
   }
 
-  private func addProcess() {
+  func addProcess() {
     let generation = 1_000 + simulation.now.nanoseconds / 1_000_000
     let node = simulation.add(name: "node-\(processes.count)", generation: generation)
     let process = SimulatedServer(node: node, rules: serverRules, in: self)
@@ -145,7 +148,7 @@ extension ServiceTrial {
   }
 
   /// Replaces the servers one by one; a majority has no room for an extra one.
-  private func rollOut() throws(Violation) {
+  func rollOut() throws(Violation) {
     func startNext() throws(Violation) {
       addProcess()
       try run(until: "a new server is ready", processes.last?.worker.canServe == true)
@@ -153,20 +156,24 @@ extension ServiceTrial {
     }
     for old in servers.map(\.worker) {
       if !service.usesMajority { try startNext() }
-      old.changeRole { try $0.beginLeaving(now: $1) }
-      try run(until: "an old server has stopped", old.hasExited)
+      try stopGracefully(old)
       if service.usesMajority { try startNext() }
     }
   }
 
-  private func stop(_ worker: SimulatedWorker) {
+  func stopGracefully(_ worker: SimulatedWorker) throws(Violation) {
+    worker.changeRole { try $0.beginLeaving(now: $1) }
+    try run(until: "a server has stopped", worker.hasExited)
+  }
+
+  func stop(_ worker: SimulatedWorker) {
     simulation.crash(worker.node, .process)
     worker.hasExited = true
   }
 }
 
 extension ServiceTrial: WorkerHost {
-  var drain: Duration? { Duration(Self.drainPeriod) }
+  var drain: Duration? { nil }
   var givesUpLoads: Bool { isProtected }
 
   func randomStepTime() -> Duration { .microseconds(20 + random.below(500)) }
@@ -185,7 +192,7 @@ extension ServiceTrial: WorkerHost {
       processes[worker.node].endLock(of: shard(of: ticket), ticket)
     case .announce: processes[worker.node].caller.handleMemberChange()
     case .acquire, .cancelAcquisition, .grant, .drain, .reportStop, .reportOverrun,
-      .reportStuckLoad:
+      .reportDelay, .reportStuckLoad:
       break
     }
   }

@@ -13,6 +13,8 @@ final class SimulatedServer {
     let startedAt: Instant
     /// The ticket of the call that the handler waits for.
     var ticket: Int?
+    /// Whether the handler is in a step that cancellation doesn't end.
+    var isWriting: Bool = false
   }
 
   let worker: SimulatedWorker
@@ -27,6 +29,7 @@ final class SimulatedServer {
   /// The locks whose work runs, by shard.
   private var tickets: [Int: LockTicket] = [:]
   private(set) var loadedShards: Set<Int> = []
+  private var ledgers: [Int: SimulatedBank.Ledger] = [:]
   private var wakesAt: Instant = .never
 
   init(node: Int, rules: ServerRules, in trial: ServiceTrial) {
@@ -66,7 +69,13 @@ final class SimulatedServer {
   private func perform(_ action: ServerAction) {
     switch action {
     case .start(let job): start(job)
+    case .resume(let number, let refusal):
+      worker.schedule(after: .zero) { [self] in
+        guard let run = runs[number] else { return }
+        if let refusal { end(number, succeeds: false, refusal: refusal) } else { work(on: run) }
+      }
     case .cancel(let number):
+      guard runs[number]?.isWriting != true else { return }
       leaveTurn(number)
       if let ticket = runs[number]?.ticket { caller.cancel(ticket) }
       worker.schedule(after: .zero) { [self] in end(number, succeeds: false) }
@@ -95,9 +104,9 @@ extension SimulatedServer {
     update { server, _ in server.handleGrant(ofShard: shard) }
     let time = (shard == 0 ? trial.service.largeLoadTime : nil) ?? trial.service.loadTime
     schedule(at: loaders.end(ofQuery: time, in: trial)) { [self] in
-      guard worker.work.contains(where: { $0.ticket == ticket && $0.cancelledAt == nil }) else {
-        return
-      }
+      guard let work = worker.work.first(where: { $0.ticket == ticket && $0.cancelledAt == nil })
+      else { return }
+      ledgers[shard] = trial.bank.load(shard, epoch: work.epoch)
       loadedShards.insert(shard)
       update { $0.handleLoaded(shard: shard, now: $1) }
       worker.update { $0.handleLoaded(ticket, now: $1) }
@@ -106,7 +115,7 @@ extension SimulatedServer {
 
   func drain(_ shard: Int, under ticket: LockTicket) {
     guard loadedShards.contains(shard) else { return worker.finish(ticket, after: .zero) }
-    update { $0.drain(shard: shard, within: ServiceTrial.drainPeriod, now: $1) }
+    update { $0.drain(shard: shard, until: .never, now: $1) }
   }
 
   func endLock(of shard: Int, _ ticket: LockTicket) {
@@ -121,28 +130,41 @@ extension SimulatedServer {
     let body = job.request?.body ?? job.call.message.payload[...]
     guard let index = Int(String(decoding: body, as: UTF8.self)) else { return }
     runs[job.number] = Run(job: job, index: index, startedAt: worker.now)
-    trial.recordRun(of: index, at: worker.node)
     if let shard = job.request?.shard, !loadedShards.contains(shard) {
       trial.fail(.unload, worker.node, "runs request \(index), but shard \(shard) isn't loaded")
     }
-    enterTurn(job, index)
+    checkArrival(of: job, index)
     worker.schedule(after: .microseconds(20)) { [self] in
-      if runs[job.number] != nil { work(on: job, trial.requests[index].work) }
+      guard let run = runs[job.number] else { return }
+      if case .poll = trial.requests[index].work, trial.service.declaresPolls {
+        update { $0.markOnlyWaiting(job, now: $1) }
+      } else if onlyReads(index) {
+        update { $0.markOnlyReading(job, now: $1) }
+      } else if server.hasReaders(before: job) {
+        return update { $0.awaitReaders(job, now: $1) }
+      }
+      work(on: run)
     }
   }
 
-  private func work(on job: Job, _ work: PlannedRequest.Work) {
+  private func onlyReads(_ index: Int) -> Bool {
+    switch trial.requests[index].work {
+    case .memory, .report: trial.service.ordersKeys
+    default: false
+    }
+  }
+
+  private func work(on run: Run) {
+    let job = run.job
+    trial.recordRun(of: run.index, at: worker.node)
     var doneAt = trial.simulation.now
-    switch work {
+    if case .poll = trial.requests[run.index].work {} else { enterTurn(run.index) }
+    switch trial.requests[run.index].work {
+    case .deposit(let time): return deposit(run, taking: time)
     case .memory: doneAt = doneAt.advanced(by: trial.service.memoryTime)
     case .error: return end(job.number, succeeds: false)
     case .query(let time): doneAt = pool.end(ofQuery: time, in: trial)
-    case .report(let time): doneAt = doneAt.advanced(by: time)
-    case .poll(let time):
-      doneAt = doneAt.advanced(by: time)
-      guard trial.service.declaresPolls else { break }
-      leaveTurn(job.number)
-      update { $0.markOnlyWaiting(job, now: $1) }
+    case .report(let time), .poll(let time): doneAt = doneAt.advanced(by: time)
     case .nested(let inner):
       update { $0.changeCallCount(of: job.number, by: 1, now: $1) }
       let ticket = caller.ask(inner, within: job) { [unowned self] result in
@@ -155,34 +177,66 @@ extension SimulatedServer {
     schedule(at: doneAt) { [self] in end(job.number, succeeds: true) }
   }
 
-  private func end(_ number: Int, succeeds: Bool) {
+  /// Reads a balance, and sends the new one after half of `time`; it lands even after a crash.
+  private func deposit(_ run: Run, taking time: TimeAmount) {
+    guard let ledger = run.job.request.flatMap({ ledgers[$0.shard] }) else { return }
+    let (account, simulation) = (trial.requests[run.index].key, trial.simulation)
+    let balance = ledger.balances[account, default: []] + [run.index]
+    runs[run.job.number]?.isWriting = true
+    worker.schedule(after: Duration(time.half)) { [self] in
+      simulation.schedule(at: simulation.now.advanced(by: time.half)) { [self] _ in
+        let isSaved = trial.bank.save(balance, of: account, from: ledger)
+        worker.schedule(after: .zero) { [self] in
+          if isSaved { ledger.balances[account] = balance }
+          end(run.job.number, succeeds: isSaved)
+        }
+      }
+    }
+  }
+
+  private func end(_ number: Int, succeeds: Bool, refusal: CallResponse? = nil) {
     leaveTurn(number)
     guard let run = runs.removeValue(forKey: number) else { return }
     let isValid = succeeds && (run.job.request == nil || server.isInShard(number))
-    if case .poll = trial.requests[run.index].work, trial.service.declaresPolls, !succeeds {
+    if let refusal {
+      caller.respond(refusal, to: run.job.call)
+    } else if case .poll = trial.requests[run.index].work, trial.service.declaresPolls, !succeeds {
       // The program has said that this run counts for nothing.
-      trial.requests[run.index].runCount -= 1
+      trial.requests[run.index].runCount = 0
       if worker.now < run.job.call.deadline { caller.respond(.noListener, to: run.job.call) }
     } else if worker.now < run.job.call.deadline {
       let response = isValid ? ShardReply.answer([]).response : .failure(HandlerError())
       caller.respond(response, to: run.job.call)
     }
     update {
-      $0.handleEnd(of: number, time: $1.since(run.startedAt), hasThrown: !succeeds, now: $1)
+      $0.handleEnd(
+        of: number,
+        time: $1.since(run.startedAt),
+        hasThrown: !succeeds && refusal == nil,
+        now: $1
+      )
     }
   }
 
-  private func enterTurn(_ job: Job, _ index: Int) {
-    guard trial.service.ordersKeys, case let plan = trial.requests[index] else { return }
-    var turn = turns[plan.key] ?? ([], 0)
-    if let other = turn.running.first(where: { !trial.request($0, leadsTo: index) }) {
-      trial.fail(.order, worker.node, "runs request \(index) beside request \(other)")
-    }
-    if plan.offset != nil, exchange(&turn.lastNumber, with: job.number) > job.number {
+  /// Whether to check the order of a key's requests; a bank has its deposits for that.
+  private var checksTurns: Bool { trial.service.ordersKeys && trial.service.bank == nil }
+
+  private func checkArrival(of job: Job, _ index: Int) {
+    guard checksTurns, case let plan = trial.requests[index], plan.offset != nil else { return }
+    if exchange(&turns[plan.key, default: ([], 0)].lastNumber, with: job.number) > job.number {
       trial.fail(.order, worker.node, "runs request \(index) after a later arrival")
     }
-    turn.running.append(index)
-    turns[plan.key] = turn
+  }
+
+  private func enterTurn(_ index: Int) {
+    guard checksTurns, case let key = trial.requests[index].key else { return }
+    let other = turns[key]?.running.first {
+      !trial.request($0, leadsTo: index) && !(onlyReads($0) && onlyReads(index))
+    }
+    if let other {
+      trial.fail(.order, worker.node, "runs request \(index) beside request \(other)")
+    }
+    turns[key, default: ([], 0)].running.append(index)
   }
 
   private func leaveTurn(_ number: Int) {

@@ -43,6 +43,8 @@ struct Departure: Sendable {
 
   /// Runs the remaining steps, during which the node refuses new writes and messages.
   func leave() async throws(NodeError) -> LeaveReport {
+    // This comes after `withNode` has cancelled its body, which asks such work to end.
+    for ring in node.joinedRings.withLock({ Array($0) }) { await ring.waitForUnlocks() }
     node.runtime.inspectEngine { _, _ in hub.beginLeaving() }
     hub.deliver()
     let peers = Set(node.memberSummaries.filter(\.isLive).map(\.id))

@@ -17,7 +17,6 @@ final class KeyServer: Sendable {
 
   /// The served keys, without duplicates.
   let keys: [RingKey]
-  private let waitsForOverruns: Bool
   /// Called at once for each lock, while its work may still wait for a thread.
   private let onGrant: @Sendable (OwnershipLock) -> Void
   private let state = Locked(State())
@@ -26,7 +25,6 @@ final class KeyServer: Sendable {
   init(
     _ names: [String],
     prefix: String,
-    waitsForOverruns: Bool,
     onGrant: @escaping @Sendable (OwnershipLock) -> Void
   ) throws(NodeError) {
     var seen: [LockID: String] = [:]
@@ -40,7 +38,6 @@ final class KeyServer: Sendable {
     }
     self.keys = keys
     self.onGrant = onGrant
-    self.waitsForOverruns = waitsForOverruns
   }
 
   func handleGrant(_ lock: OwnershipLock) {
@@ -69,8 +66,8 @@ final class KeyServer: Sendable {
       await changes.wait { state.withLock { !$0.grantedLocks.isEmpty || $0.outcome != nil } }
     }
     driver.remove(self)
-    // Releasing a lock cancels its work, but a lock stays held while another `serve` or `lock` call
-    // uses it. So cancel the tasks explicitly.
+    // Releasing a lock cancels its work, but a lock stays held while another `serve` call uses it.
+    // So cancel the tasks explicitly.
     for task in state.withLock({ Array($0.work.values) }) { task.cancel() }
     await Task { await changes.wait(for: isIdle) }.value
     try Task.checkCancellation()
@@ -100,7 +97,7 @@ final class KeyServer: Sendable {
     state.withLock { state in
       state.work[lock.ticket] = lock.start(
         work,
-        onOverrun: { [waitsForOverruns] in if !waitsForOverruns { untrack() } },
+        onOverrun: untrack,
         onEnd: untrack
       )
     }

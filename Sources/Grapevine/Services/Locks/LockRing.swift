@@ -18,10 +18,6 @@ public final class LockRing: Sendable {
   private let peerPublisher: PeerPublisher
   private let scope: LockScope
   private let terms: RingTerms
-  /// Whether the ring has a drain period, which limits how long it waits for cancelled work.
-  private let hasDrainPeriod: Bool
-  /// The longest time that a hand-over of all keys can take, unless work is stuck.
-  private let handOverLimit: Duration
   private let joinedRings: Locked<ObjectList<LockRing>>
   private let driver: RingDriver
 
@@ -34,14 +30,13 @@ public final class LockRing: Sendable {
     loop = node.loop
     peerPublisher = node.peerPublisher
     scope = LockScope(prefix: prefix)
-    hasDrainPeriod = drain != nil
     let settings = runtime.inspectEngine { engine, _ in engine.configuration }
     try rules.check(drain: drain, store: store, settings)
-    var terms = RingTerms(name: prefix, drain: drain, majorityOf: rules.majorityOf)
+    let timing = HandOverTiming(drain: drain, settings)
+    let patience = Duration(timing.patience)
+    var terms = RingTerms(name: prefix, drain: patience, majorityOf: rules.majorityOf)
     terms.usesEngine = store == nil
     self.terms = terms
-    let timing = HandOverTiming(drain: drain, settings)
-    handOverLimit = timing.limit(forWorkOf: drain ?? Departure.timeout, loadsKeys: rules.loadsKeys)
     joinedRings = node.joinedRings
     let handOver = HandOver(
       rules: rules,
@@ -51,7 +46,7 @@ public final class LockRing: Sendable {
       now: MonotonicClock.now()
     )
     let store = store ?? GossipLockStore(prefix: prefix, node: node)
-    let log = RingLog(ring: prefix, drain: drain ?? .zero, hub: hub)
+    let log = RingLog(ring: prefix, drain: patience, hub: hub)
     driver = RingDriver(handOver, store: store, log: log) { [runtime, peerPublisher, scope] value in
       Self.publish(runtime, peerPublisher) { engine, now in
         // Announcing after the ring has ended would make the node a member again.
@@ -89,15 +84,17 @@ extension LockRing {
   /// A member that holds more keys than it can announce counts as the holder of every key that it
   /// owns.
   public func holder(of key: String) -> Peer? {
-    let isHeld = heldLock(of: key) != nil
     let key = RingKey(key, prefix: prefix)
+    let isHeld = driver.lock(of: key)?.isHeld == true
     return read { (isHeld ? $0.view.members.first(where: \.isSelf) : $0.otherHolder(of: key)) }?
       .peer()
   }
 
-  /// The lock of `key`, if this node holds it.
+  /// The lock of `key`, if this node holds it; any number of tasks can share it.
   public func heldLock(of key: String) -> OwnershipLock? {
-    driver.lock(of: RingKey(key, prefix: prefix)).flatMap { $0.isHeld ? $0 : nil }
+    guard let lock = driver.lock(of: RingKey(key, prefix: prefix)), lock.isHeld else { return nil }
+    lock.markShared()
+    return lock
   }
 
   /// The keys whose locks this node holds, in no particular order.
@@ -136,8 +133,12 @@ extension LockRing {
 extension LockRing {
   /// Waits until this node holds the lock of `key`, either as the owner or as a stand-in.
   ///
-  /// A stand-in holds a key while the key's owner can't. If the node already holds the lock and
-  /// isn't draining it, the call returns immediately.
+  /// A stand-in holds a key while the key's owner can't. If another `lock` call of this node has
+  /// the key, this one waits for its ``unlock(_:)``, or for the end of that lock. It also waits
+  /// while this node serves the key.
+  ///
+  /// The key doesn't move before you unlock it, unless you await ``OwnershipLock/waitUntilLost()``
+  /// or the move cancels your ``OwnershipLock/perform(_:)``.
   ///
   /// - Parameters:
   ///   - key: The key, without the ring's prefix.
@@ -152,23 +153,33 @@ extension LockRing {
     guard !Task.isCancelled else { throw NodeError.cancelled(name) }
     try hub.checkActive(name)
     refreshMembers()
-    if let lock = heldLock(of: key), !lock.isDraining { return lock }
-    let (key, waiter) = (RingKey(key, prefix: prefix), RingDriver.Waiter())
-    driver.addWaiter(for: key, waiter)
-    let timer = timeout.map { timeout in
-      Task {
+    let (key, call) = (RingKey(key, prefix: prefix), LockCalls.Call())
+    // This ends a lock that the store no longer guarantees.
+    let isHeld = driver.lock(of: key)?.isHeld == true
+    var timer: Task<Void, Never>?
+    driver.add(call, for: key)
+    if let timeout {
+      timer = Task {
         await loop.sleep(for: timeout)
-        driver.failWaiter(for: key, waiter, .lockNotHeld(key.name))
+        driver.fail(call, for: key, .lockNotHeld(key.name, isTakenHere: driver.isTaken(key.lock)))
+      }
+    } else if isHeld {
+      timer = Task {
+        await loop.sleep(for: HandOverTiming.defaultPatience)
+        if !Task.isCancelled, driver.mayNeverPass(key.lock, to: call.task) {
+          driver.log.recordRelock(of: key.name)
+        }
       }
     }
     defer { timer?.cancel() }
-    return try await waiter.value { driver.failWaiter(for: key, waiter, .cancelled(name)) }.get()
+    return try await call.result.value { driver.fail(call, for: key, .cancelled(name)) }.get()
   }
 
-  /// Releases the lock of `key` immediately, if this node holds it.
-  public func unlock(_ key: String) {
-    driver.lock(of: RingKey(key, prefix: prefix))?.release()
-  }
+  /// Releases the lock of `key`, if this node holds it.
+  ///
+  /// Work that still runs under the lock is cancelled, and keeps the lock until it has ended. If
+  /// the caller's own lock has already ended, the call leaves the key's next lock alone.
+  public func unlock(_ key: String) { driver.unlock(RingKey(key, prefix: prefix)) }
 
   /// Runs `body` whenever this node gets the lock of one of `keys`, until the node leaves.
   ///
@@ -179,7 +190,7 @@ extension LockRing {
   ///
   /// If the call is cancelled or `body` throws, all other work is cancelled, and each key moves to
   /// another member as soon as the work on that key has ended. The call doesn't wait for work that
-  /// outlasts the ring's drain period.
+  /// has outlasted both its lock and the ring's drain period, or 10 s if the ring has none.
   ///
   /// The node also acquires any of `keys` that another member owns but doesn't request.
   ///
@@ -201,12 +212,7 @@ extension LockRing {
     do {
       try hub.checkActive(name)
       refreshMembers()
-      let server = try KeyServer(
-        keys,
-        prefix: prefix,
-        waitsForOverruns: !hasDrainPeriod,
-        onGrant: onGrant
-      )
+      let server = try KeyServer(keys, prefix: prefix, onGrant: onGrant)
       let supervision = Task { [hub] in
         guard let shutdown = hub.taskShutdown.withLock({ $0 }) else { return }
         try await shutdown()
@@ -255,7 +261,10 @@ extension LockRing {
       Self.publish(runtime, peerPublisher) { engine, now in engine.leaveRing(scope, now: now) }
     }
     return try await withTaskCancellationHandler {
-      try await body(self)
+      let result: Swift.Result<Result, any Error>
+      do { result = .success(try await body(self)) } catch { result = .failure(error) }
+      await finishWork()
+      return try result.get()
     } onCancel: {
       // Use a new task: this handler runs with the task's own lock held, and `beginClosing` can
       // lead to calls to the store.
@@ -270,9 +279,22 @@ extension LockRing {
     driver.update { $0.limitStop(to: TimeAmount(timeout), now: $1) }
   }
 
-  /// Waits until this leaving node holds no lock of the ring.
-  func waitForHandOver() async {
-    await loop.run(atMost: handOverLimit) { _ = try? await self.serve([]) { _ in } }
+  /// Waits until this leaving node has handed over all locks, but those that wait for an `unlock`.
+  func waitForHandOver() async { try? await serve([]) { _ in } }
+
+  /// Waits for the end of the locks that other tasks have got from `lock`.
+  func waitForUnlocks() async {
+    for lock in driver.locks where lock.isDraining {
+      if driver.locker(of: lock.ticket.lock) != .current { await lock.waitForEnd() }
+    }
+  }
+
+  /// Cancels the work that other tasks still run under the locks, and waits for its end.
+  private func finishWork() async {
+    driver.update { $0.beginClosing(now: $1) }
+    for lock in driver.locks { driver.unpin(lock.ticket) }
+    guard case let locks = driver.locks, !locks.isEmpty else { return }
+    await Task { for lock in locks { await lock.waitForEnd() } }.value
   }
 
   private func watchMembers() async {

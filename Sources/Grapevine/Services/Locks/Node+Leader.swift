@@ -25,7 +25,8 @@ extension Node {
   ///   - majorityOf: The most candidates that ever run at once, from 1 to 64, and the same on all
   ///     of them. A node then leads only while it reaches more than half that number. It can't be
   ///     combined with `store`. Pass nil to let the cluster choose voters.
-  ///   - drain: The maximum time that the next leader waits for a cancelled `body`.
+  ///   - drain: The maximum time that the next leader waits for a cancelled `body`, or nil for no
+  ///     limit.
   ///   - store: The store that grants the lock, or nil for the default one. All candidates must
   ///     use the same kind of store.
   ///   - body: The leader's work.
@@ -38,7 +39,7 @@ extension Node {
   public func lead(
     _ name: String,
     majorityOf: Int? = nil,
-    drain: Duration = .seconds(10),
+    drain: Duration? = nil,
     store: (any LockStore)? = nil,
     _ body: @escaping @Sendable (OwnershipLock) async throws -> Void
   ) async throws {

@@ -9,9 +9,9 @@ extension Node {
   /// The members of a ring divide its keys among themselves, regardless of roles and weights, and
   /// only the owner of a key can lock it. When `body` ends, the node releases its locks.
   ///
-  /// When a key's owner changes, the holder releases the key as soon as the new owner requests the
-  /// lock. If no request comes, the holder releases the key five seconds (by default) after the new
-  /// owner is ready.
+  /// When a key's owner changes, the holder cancels its work as soon as the new owner requests the
+  /// lock, or five seconds (by default) after the new owner is ready. It releases the key when that
+  /// work has ended.
   ///
   /// For roles, weights, even shares and a drain period, use
   /// ``withLocks(prefix:majorityOf:placement:evenly:drain:sharder:store:_:)``.
@@ -28,6 +28,7 @@ extension Node {
   /// try await node.withLocks(prefix: "shards") { ring in
   ///   let lock = try await ring.lock("shard-7")
   ///   try await lock.perform { try await work(on: "shard-7", fencing: lock.epoch) }
+  ///   ring.unlock("shard-7")
   /// }
   /// ```
   ///
@@ -89,7 +90,8 @@ extension Node {
   ///   - keys: Keys to distribute evenly. Each member gets its fair share, rounded up or down, with
   ///     as few moves as possible. The owners of these keys depend on the current holders, so look
   ///     them up in the ring and not in `placement`.
-  ///   - drain: The maximum time that cancelled work may take before its key is handed over.
+  ///   - drain: The maximum time that cancelled work keeps its key, or nil for no limit. Work that
+  ///     takes longer runs beside that of the next holder.
   ///   - sharder: Places the keys until `placement` applies. If some members have no placement,
   ///     pass the same sharder as they do.
   ///   - store: The store that grants the locks, or nil for the default one. All members must
@@ -103,7 +105,7 @@ extension Node {
     majorityOf: Int? = nil,
     placement: PeerSharder<Algorithm>,
     evenly keys: [String] = [],
-    drain: Duration = .seconds(10),
+    drain: Duration? = nil,
     sharder: (any Sharder<Peer>)? = nil,
     store: (any LockStore)? = nil,
     _ body: (LockRing) async throws -> Result

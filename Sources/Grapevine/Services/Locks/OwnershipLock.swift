@@ -42,6 +42,8 @@ public final class OwnershipLock: Sendable {
   private struct State {
     var phase = Phase.held
     var isRenewing: Bool = false
+    /// Whether ``LockRing/heldLock(of:)`` has returned the lock.
+    var isShared: Bool = false
     var lastWorkID = 0
     var work: [Int: Work] = [:]
   }
@@ -94,17 +96,19 @@ public final class OwnershipLock: Sendable {
 
   /// Runs `body` in a task that is cancelled when the node must hand the lock over, or loses it.
   ///
-  /// During a hand-over, the node keeps the lock until `body` returns or the ring's drain period
-  /// expires. So after cancellation, `body` can finish its work while ``isHeld`` is true.
+  /// During a hand-over, the node keeps the lock until `body` returns, unless the ring has a drain
+  /// period. So after cancellation, `body` can finish its work while ``isHeld`` is true. The key
+  /// then moves without an ``LockRing/unlock(_:)``.
   ///
   /// Inside an `answer` handler, `body` is a request and ends by itself. A hand-over then waits for
-  /// it, and cancels it only when the drain period expires.
+  /// it without cancelling it.
   ///
   /// - Throws: Any error from `body`, or `CancellationError` if `body` didn't run because the lock
   ///   was already draining or lost.
   public func perform<Result: Sendable>(
     _ body: @escaping @Sendable () async throws -> Result
   ) async throws -> Result {
+    defer { if isDraining, isUsedByLocker { driver.unpin(ticket) } }
     guard let task = start(body, answering: .current) else { throw CancellationError() }
     return try await withTaskCancellationHandler {
       try await task.value
@@ -114,8 +118,20 @@ public final class OwnershipLock: Sendable {
   }
 
   /// Waits until the node no longer holds the lock, or the task is cancelled.
+  ///
+  /// With this call, you agree that the key may move without an ``LockRing/unlock(_:)``.
   public func waitUntilLost() async {
-    await changes.wait(for: !isHeld)
+    driver.unpin(ticket)
+    await waitForEnd()
+  }
+
+  func waitForEnd() async { await changes.wait(for: !isHeld) }
+
+  func markShared() { state.withLock { $0.isShared = true } }
+
+  /// Whether the current task is the one that called `lock`, or must have got the lock from it.
+  private var isUsedByLocker: Bool {
+    !state.withLock { $0.isShared } || driver.locker(of: ticket.lock) == .current
   }
 
   /// Gives the lock up so that the key gets a higher epoch; call it when storage refuses a write.

@@ -9,7 +9,6 @@ import GrapevineTransport
 /// only in an effect. Doing so under the mutex could deadlock, because the task's cancellation
 /// handler may hold the task's own lock while it waits for the mutex.
 final class RingDriver: Sendable {
-  typealias Waiter = Promise<Result<OwnershipLock, any Error>>
   private typealias Effect = @Sendable () -> Void
 
   private struct State {
@@ -21,7 +20,7 @@ final class RingDriver: Sendable {
     var locks: [LockID: OwnershipLock] = [:]
     /// The locks that have ended but whose work is still running.
     var endedLocksWithWork: [LockTicket: OwnershipLock] = [:]
-    var waiters: [LockID: ObjectList<Waiter>] = [:]
+    var calls: LockCalls = LockCalls()
     var servers = ObjectList<KeyServer>()
     var serversByLock: [LockID: [KeyServer]] = [:]
     /// The reason why the ring has ended, or nil while it is active.
@@ -95,28 +94,55 @@ extension RingDriver {
     }
   }
 
-  func addWaiter(for key: RingKey, _ waiter: Waiter) {
+  func add(_ call: LockCalls.Call, for key: RingKey) {
     withState { state, now in
       if let error = Self.rejection(for: [key], state) {
-        return state.effects.append { waiter.fulfill(.failure(error)) }
+        return state.effects.append { call.result.fulfill(.failure(error)) }
       }
-      if let lock = state.locks[key.lock], lock.isInUse {
-        return state.effects.append { waiter.fulfill(.success(lock)) }
-      }
-      state.waiters[key.lock, default: ObjectList()].append(waiter)
-      state.handOver.setAwaited(true, for: key, now: now)
+      state.calls.append(call, for: key.lock)
+      Self.passLock(of: key, &state, now)
     }
   }
 
-  /// Fails a waiter with `error`, unless it has already received its lock.
-  func failWaiter(for key: RingKey, _ waiter: Waiter, _ error: NodeError) {
+  /// Fails a call with `error`, unless it has already received its lock.
+  func fail(_ call: LockCalls.Call, for key: RingKey, _ error: NodeError) {
     withState { state, now in
-      guard state.waiters[key.lock]?.contains(waiter) == true else { return }
-      state.waiters[key.lock]?.remove(waiter)
-      state.effects.append { waiter.fulfill(.failure(error)) }
-      guard state.waiters[key.lock]?.isEmpty == true else { return }
-      state.waiters[key.lock] = nil
-      state.handOver.setAwaited(false, for: key, now: now)
+      guard state.calls.remove(call, for: key.lock) else { return }
+      state.effects.append { call.result.fulfill(.failure(error)) }
+      state.handOver.setAwaited(state.calls.isAwaited(key.lock), for: key, now: now)
+    }
+  }
+
+  /// Returns the task that has got a key's lock from `lock`, and hasn't unlocked it.
+  func locker(of lock: LockID) -> TaskID? { state.withLock { $0.calls.locker(of: lock) } }
+
+  /// Returns whether a `lock` or a `serve` call of this node has a key's lock.
+  func isTaken(_ lock: LockID) -> Bool {
+    state.withLock {
+      $0.calls.locker(of: lock) != nil || $0.locks[lock] != nil && $0.serversByLock[lock] != nil
+    }
+  }
+
+  /// Returns whether a task waits for a lock that it has itself, or that this node serves.
+  func mayNeverPass(_ lock: LockID, to task: TaskID) -> Bool {
+    isTaken(lock) && locker(of: lock) ?? task == task
+  }
+
+  /// Lets a lock's key move without an `unlock`.
+  func unpin(_ ticket: LockTicket) {
+    withState { state, now in
+      if state.handOver.isCurrent(ticket) { state.calls.waiveUnlock(of: ticket.lock) }
+      state.handOver.setPinned(false, ticket, now: now)
+    }
+  }
+
+  func unlock(_ key: RingKey) {
+    withState { state, now in
+      guard state.handOver.collision(with: key) == nil, state.calls.unlock(key.lock, by: .current),
+        let ticket = state.locks[key.lock]?.ticket
+      else { return }
+      state.handOver.setPinned(false, ticket, now: now)
+      state.handOver.drain(ticket, now: now)
     }
   }
 
@@ -128,7 +154,9 @@ extension RingDriver {
       state.servers.append(server)
       for key in server.keys {
         state.serversByLock[key.lock, default: []].append(server)
-        guard let lock = state.locks[key.lock] else { continue }
+        guard let lock = state.locks[key.lock], state.calls.locker(of: key.lock) == nil else {
+          continue
+        }
         state.effects.append { server.handleGrant(lock) }
       }
       state.handOver.startServing(server.keys, now: now)
@@ -152,7 +180,7 @@ extension RingDriver {
       let error = state.endReason ?? error
       state.endReason = error
       state.handOver.end(now: now)
-      for lock in Array(state.waiters.keys) { Self.resumeWaiters(lock, .failure(error), &state) }
+      for lock in state.calls.awaitedLocks { Self.failCalls(for: lock, error, &state) }
       for server in state.servers { Self.finish(server, .failure(error), &state, now) }
     }
   }
@@ -172,13 +200,20 @@ extension RingDriver {
     return nil
   }
 
-  private static func resumeWaiters(
-    _ lock: LockID,
-    _ result: Result<OwnershipLock, any Error>,
-    _ state: inout State
-  ) {
-    guard let waiters = state.waiters.removeValue(forKey: lock) else { return }
-    for waiter in waiters { state.effects.append { waiter.fulfill(result) } }
+  /// Gives a key's lock to the first call that waits, unless another call has it or serves it.
+  private static func passLock(of key: RingKey, _ state: inout State, _ now: Instant) {
+    if let lock = state.locks[key.lock], lock.isInUse, state.calls.locker(of: key.lock) == nil {
+      let call = state.serversByLock[key.lock] == nil ? state.calls.takeNext(for: key.lock) : nil
+      state.handOver.setPinned(call != nil, lock.ticket, now: now)
+      if let call { state.effects.append { call.result.fulfill(.success(lock)) } }
+    }
+    state.handOver.setAwaited(state.calls.isAwaited(key.lock), for: key, now: now)
+  }
+
+  private static func failCalls(for lock: LockID, _ error: any Error, _ state: inout State) {
+    for call in state.calls.removeAll(for: lock) {
+      state.effects.append { call.result.fulfill(.failure(error)) }
+    }
   }
 
   private static func finish(
@@ -211,7 +246,7 @@ extension RingDriver {
       // Run the actions first, so that locks are released before callers are resumed.
       let resumptions = state.effects
       state.effects = []
-      while let action = state.handOver.nextAction() { prepare(action, &state) }
+      while let action = state.handOver.nextAction() { prepare(action, &state, now) }
       if state.handOver.nextDeadline < state.wakesAt {
         state.wakesAt = .zero
         state.effects.append(timer.wake)
@@ -222,7 +257,7 @@ extension RingDriver {
     for effect in effects { effect() }
   }
 
-  private func prepare(_ action: HandOverAction, _ state: inout State) {
+  private func prepare(_ action: HandOverAction, _ state: inout State, _ now: Instant) {
     switch action {
     case .acquire(let ticket, let key):
       let previous = state.acquisitions[ticket.lock]?.task
@@ -237,7 +272,9 @@ extension RingDriver {
     case .grant(let ticket, let key, let epoch):
       let lock = OwnershipLock(key: key, epoch: epoch, ticket: ticket, driver: self)
       state.locks[ticket.lock] = lock
-      Self.resumeWaiters(ticket.lock, .success(lock), &state)
+      if state.calls.isAwaited(ticket.lock) {
+        Self.passLock(of: state.handOver.view.rules.key(key), &state, now)
+      }
       for server in state.serversByLock[ticket.lock] ?? [] {
         state.effects.append { server.handleGrant(lock) }
       }
@@ -257,6 +294,10 @@ extension RingDriver {
     case .reportOverrun(let ticket, let key):
       state.effects.append { [log] in log.recordOverrun(of: key) }
       if let lock = state.endedLocksWithWork[ticket] { state.effects.append(lock.abandonWork) }
+    case .reportDelay(let ticket, _):
+      if let lock = state.locks[ticket.lock] {
+        state.effects.append { [log] in log.recordDelay(of: lock) }
+      }
     case .reportStuckLoad(let key): state.effects.append { [log] in log.recordStuckLoad(of: key) }
     case .announce(let value): state.effects.append { [announce] in announce(value) }
     }
@@ -265,6 +306,7 @@ extension RingDriver {
   private static func removeLock(_ ticket: LockTicket, _ state: inout State) -> OwnershipLock? {
     guard let lock = state.locks[ticket.lock], lock.ticket == ticket else { return nil }
     state.locks[ticket.lock] = nil
+    state.calls.handleEnd(of: ticket.lock)
     if state.handOver.hasRunningWork(ticket) { state.endedLocksWithWork[ticket] = lock }
     return lock
   }
@@ -299,7 +341,7 @@ extension RingDriver {
       case .success(let epoch):
         state.handOver.handleAcquired(ticket, key: key, epoch: epoch, now: now)
       case .failure(let error) where state.handOver.isCurrent(ticket):
-        Self.resumeWaiters(ticket.lock, .failure(error), &state)
+        Self.failCalls(for: ticket.lock, error, &state)
         state.handOver.setAwaited(false, for: state.handOver.view.rules.key(key), now: now)
         guard store is any RetryingLockStore else {
           state.effects.append { [log] in log.recordStoreError(error, of: key) }

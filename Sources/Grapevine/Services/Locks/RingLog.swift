@@ -19,6 +19,26 @@ final class RingLog: Sendable {
 
   func recordOverrun(of key: String) { hub.recordDrainOverrun(ring: ring, key: key, drain: drain) }
 
+  func recordDelay(of lock: OwnershipLock) {
+    let fix = "find out what the work waits for, or whether a `lock` lacks its `unlock`"
+    hub.log.report(
+      .init(.drain, ring, variant: lock.key),
+      .stuck,
+      .warning,
+      "a key can't move until its work has ended",
+      ["ring": ring, "key": lock.key, "fix": fix]
+    ) { [weak lock] _, _ in lock?.isDraining == true }
+  }
+
+  func recordRelock(of key: String) {
+    let fix = "to share a lock, use `heldLock(of:)`"
+    hub.log.write(
+      .warning,
+      "a task waits for a key that it has locked, or that this node serves",
+      ["ring": ring, "key": key, "fix": fix]
+    )
+  }
+
   func recordStuckLoad(of key: String) {
     hub.failures.record(
       \.stuckLoads,

@@ -36,7 +36,7 @@ final class HandlerContext: Sendable {
   /// The handler waits for its child tasks, but maybe not for a new `Task`. Both inherit task-local
   /// values, but only child tasks inherit this preference.
   static func marker(for job: Job) -> (any TaskExecutor)? {
-    job.chain.isEmpty ? nil : globalConcurrentExecutor
+    job.hasTurns ? globalConcurrentExecutor : nil
   }
 
   /// Lets the node leave without waiting for the handler.

@@ -23,6 +23,8 @@ final class Responder: Sendable {
     /// The requests that were cancelled before they had a task.
     fileprivate var skipped: Set<Int> = []
     fileprivate var tasks: [Int: Task<Void, Never>] = [:]
+    /// The handlers that wait for their keys' readers.
+    fileprivate var writers: [Int: Promise<CallResponse?>] = [:]
     /// The time until which the timer sleeps.
     fileprivate var wakesAt: Instant = .zero
     /// Whether no more calls will arrive.
@@ -72,6 +74,17 @@ extension Responder {
       if Self.takeTimerChange(&state) { receivers.wake(timer) }
       return fits
     }
+  }
+
+  /// Waits for the readers of a request's key, and returns a refusal if the handler must not run.
+  func awaitReaders(_ job: Job) async -> CallResponse? {
+    let refusal: Promise<CallResponse?> = Promise()
+    change { state, now in
+      state.writers[job.number] = refusal
+      state.server.awaitReaders(job, now: now)
+    }
+    defer { state.withLock { $0.writers[job.number] = nil } }
+    return await refusal.value { refusal.fulfill(.noListener) }
   }
 
   /// Lets ``serve()`` return once the open requests have ended; wake the result after unlocking.
@@ -192,6 +205,8 @@ extension Responder {
     case .cancel(let number):
       if let task = state.tasks[number] { return task.cancel }
       state.skipped.insert(number)
+    case .resume(let number, let refusal):
+      return { [writer = state.writers[number]] in writer?.fulfill(refusal) }
     case .refuse(let call, let response):
       return { [sender] in
         sender.hub.messages.changeReceivers { $0.responses.append((response, call)) }

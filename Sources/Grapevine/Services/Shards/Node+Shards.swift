@@ -16,18 +16,18 @@ extension Node {
   ///
   /// - Parameters:
   ///   - question: The question, which counts as one of the ``lockRingLimit`` rings.
-  ///   - handling: A limit on concurrent requests, or an order for the requests of one key.
+  ///   - handling: A limit on concurrent requests, and the requests that only read or wait.
   ///   - majorityOf: The most members that ever serve the question at once, or nil to let the
   ///     cluster choose voters. It can't be combined with `store`.
-  ///   - drain: The maximum time that a move waits for a shard's requests and for `unload`.
+  ///   - drain: The maximum time that a move waits for a shard's requests and for `unload`, or nil
+  ///     for no limit.
   ///   - store: The store that grants the locks, or nil for the default one.
   ///   - load: Returns the state of a shard that has arrived. The lock's key is the shard's name,
   ///     and its epoch is for fencing. If `load` throws, the shard goes to another server, and
   ///     this node tries again later.
-  ///   - answer: Handles a request. By default, requests run concurrently, even for one key. A
-  ///     request is cancelled when it has outlasted its caller's timeout by `drain`, when the
-  ///     shard's lock ends, or when it delays a move for too long. If it then throws, the shard is
-  ///     loaded again.
+  ///   - answer: Handles a request. By default, one key's requests run one at a time. A request is
+  ///     cancelled when it has outlasted its caller's timeout by `drain` or else by 10 s, or when
+  ///     the shard's lock ends. If it then throws, the shard is loaded again.
   ///   - unload: Called after a shard's last request. In a planned move, the node still holds the
   ///     lock. A node that was closed doesn't call it.
   /// - Throws: An error from etcd, or `CancellationError`. Also ``NodeError`` with one of these
@@ -42,7 +42,7 @@ extension Node {
     _ question: ShardedQuestion<Request, Answer>,
     handling: RequestHandling<Request> = RequestHandling(),
     majorityOf: Int? = nil,
-    drain: Duration = .seconds(10),
+    drain: Duration? = nil,
     store: (any LockStore)? = nil,
     // Without `@concurrent`, passing an actor's initializer crashes the Swift 6.3 compiler.
     load: @escaping @Sendable @concurrent (OwnershipLock) async throws -> Shard,

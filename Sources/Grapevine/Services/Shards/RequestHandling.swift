@@ -1,7 +1,7 @@
 /// What a program knows about the requests of its sharded service.
 ///
 /// ```swift
-/// let handling = RequestHandling<String>(concurrencyLimit: 20, ordersKeys: true)
+/// let handling = RequestHandling<String>(concurrencyLimit: 20, onlyReads: { $0 == "balance" })
 /// ```
 ///
 /// Pass it to ``Node/serve(_:handling:majorityOf:drain:store:load:answer:unload:)``.
@@ -12,7 +12,7 @@ public struct RequestHandling<Request: Sendable>: Sendable {
   /// count while it waits for a `send` or an `ask`, or if it ``onlyWaits``. Nil means no limit.
   public var concurrencyLimit: Int?
 
-  /// Whether a key's requests run one at a time, in the order of their arrival.
+  /// Whether a key's requests run one at a time, in the order of their arrival; true by default.
   ///
   /// A handler can still ask its own key, also through other keys. That request runs while the
   /// handler waits for it. A request from a new `Task` waits until the handler has returned.
@@ -25,15 +25,23 @@ public struct RequestHandling<Request: Sendable>: Sendable {
   /// the request starts again on the next holder.
   public var onlyWaits: @Sendable (Request) -> Bool
 
-  /// Creates the settings; each is off by default.
+  /// Returns whether a request's handler changes nothing, and so may run beside others like it.
+  ///
+  /// It still waits for its key's earlier writes, and later writes wait for it. It is cancelled at
+  /// its caller's timeout, and its shard stays loaded.
+  public var onlyReads: @Sendable (Request) -> Bool
+
+  /// Creates the settings.
   public init(
     concurrencyLimit: Int? = nil,
-    ordersKeys: Bool = false,
-    onlyWaits: @escaping @Sendable (Request) -> Bool = { _ in false }
+    ordersKeys: Bool = true,
+    onlyWaits: @escaping @Sendable (Request) -> Bool = { _ in false },
+    onlyReads: @escaping @Sendable (Request) -> Bool = { _ in false }
   ) {
     self.concurrencyLimit = concurrencyLimit
     self.ordersKeys = ordersKeys
     self.onlyWaits = onlyWaits
+    self.onlyReads = onlyReads
   }
 
   func validate() throws(NodeError) {

@@ -9,7 +9,7 @@ final class ShardServer<Request: Sendable, Answer: Sendable, Shard: Sendable>: S
   struct Program {
     let question: ShardedQuestion<Request, Answer>
     let handling: RequestHandling<Request>
-    let drain: Duration
+    let drain: Duration?
     let load: @Sendable @concurrent (OwnershipLock) async throws -> Shard
     let answer: @Sendable @concurrent (Shard, String, Request) async throws -> Answer
     let unload: @Sendable @concurrent (Shard) async -> Void
@@ -26,7 +26,8 @@ final class ShardServer<Request: Sendable, Answer: Sendable, Shard: Sendable>: S
     var rules = node.serverRules(runLimit: program.handling.concurrencyLimit ?? .max)
     rules.shardCount = program.question.shardCount
     rules.ordersKeys = program.handling.ordersKeys
-    rules.overtime = max(TimeAmount(program.drain), Server.stuckThreshold)
+    let patience = TimeAmount(program.drain ?? HandOverTiming.defaultPatience)
+    rules.overtime = max(patience, Server.stuckThreshold)
     responder = Responder(topic: ring.prefix, rules: rules, handler: nil, sender: node.sender)
     decoder = ReportingDecoder(program.question.base.request, hub: node.hub)
   }
@@ -53,7 +54,7 @@ extension ShardServer {
       state.server.handleGrant(ofShard: number)
     }
     Task {
-      await lock.waitUntilLost()
+      await lock.waitForEnd()
       responder.change { state, now in
         guard state.shards[number]?.lock === lock else { return }
         state.server.handleLockEnd(ofShard: number, now: now)
@@ -69,13 +70,14 @@ extension ShardServer {
       state.server.handleLoaded(shard: number, now: now)
     }
     lock.reportLoaded()
-    await lock.waitUntilLost()
+    await lock.waitForEnd()
     await Task {
       var drained: Promise<Void>?
-      let (period, stopsAt) = (TimeAmount(program.drain), ring.handOverDeadline)
+      let stopsAt = ring.handOverDeadline
       responder.change { state, now in
         drained = state.shards[number]?.drained
-        state.server.drain(shard: number, within: min(period, stopsAt.since(now)), now: now)
+        let end = min(program.drain.map { now + $0 } ?? .never, stopsAt)
+        state.server.drain(shard: number, until: end, now: now)
         state.server.advance(to: now)
       }
       await drained?.value {}
@@ -141,7 +143,14 @@ extension ShardServer {
       return ShardReply.refusal("the request does not decode: \(error)").response
     }
     let onlyWaits = program.handling.onlyWaits(request)
-    if onlyWaits { responder.update { $0.markOnlyWaiting(job, now: $1) } }
+    if onlyWaits {
+      responder.update { $0.markOnlyWaiting(job, now: $1) }
+    } else if program.handling.onlyReads(request) {
+      responder.update { $0.markOnlyReading(job, now: $1) }
+    } else if responder.read({ $0.hasReaders(before: job) }) {
+      if let refusal = await responder.awaitReaders(job) { return refusal }
+      guard lock.isHeld else { return .noListener }
+    }
     let response: CallResponse
     do {
       let answer = try await program.answer(shard, encoded.key, request)

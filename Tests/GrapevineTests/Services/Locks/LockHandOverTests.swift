@@ -20,7 +20,7 @@ import Testing
   private func withRings(
     _ nodes: [Node],
     evenly keys: [String] = [],
-    drain: Duration = .seconds(3_600),
+    drain: Duration? = nil,
     stores: [String: any LockStore] = [:],
     opened: [LockRing] = [],
     _ body: ([LockRing]) async throws -> Void
@@ -45,7 +45,7 @@ import Testing
 
   /// Runs `body` with a lock that the first of two members holds and the second owns.
   private func withMovedKey(
-    drain: Duration = .seconds(3_600),
+    drain: Duration? = nil,
     _ body: (OwnershipLock, [LockRing], [Node]) async throws -> Void
   ) async throws {
     let nodes = try await makeCluster("a", "b", "outsider", adjust: steady)
@@ -135,6 +135,28 @@ import Testing
     }
   }
 
+  @Test(arguments: [false, true])
+  func `A key moves only after its unlock, whoever else uses the lock`(isShared: Bool) async throws
+  {
+    try await withMovedKey { lock, rings, _ in
+      let shared = Task {
+        guard isShared else { return }
+        try await rings[0].heldLock(of: "key")?.perform {
+          try await Task.sleep(for: .seconds(3_600))
+        }
+      }
+      let next = Task { try await rings[1].lock("key") }
+      try await eventually("it is asked for") { lock.isDraining }
+      _ = await shared.result
+      await #expect(throws: NodeError.self) {
+        try await rings[1].lock("key", timeout: .milliseconds(100))
+      }
+      #expect(lock.isHeld)
+      rings[0].unlock("key")
+      #expect(try await next.value.epoch > lock.epoch)
+    }
+  }
+
   @Test func `Work that outlasts the drain period loses its lock`() async throws {
     try await withMovedKey(drain: .milliseconds(50)) { lock, rings, _ in
       let mayEnd = Locked(false)
@@ -151,7 +173,10 @@ import Testing
   {
     let nodes = try await makeCluster("a", "b") { $0.gossip.lockGrace = .milliseconds(100) }
     func move(_ ring: LockRing) async throws {
-      for key in keys { _ = try await ring.lock(key) }
+      for key in keys {
+        let lock = try await ring.lock(key)
+        Task { await lock.waitUntilLost() }
+      }
       try await withRings([nodes[1]]) { _ in
         if leaves { try nodes[0].announceLeaving() }
         try await eventually("it lets go") { ring.heldKeys.count < keys.count }
@@ -230,8 +255,8 @@ import Testing
       let lock = try await rings[0].lock(key)
       #expect(rings[1].heldKeys.isEmpty)
       store.works.withLock { $0 = true }
-      #expect(try await owners.value.isHeld)
       await lock.waitUntilLost()
+      #expect(try await owners.value.isHeld)
     }
   }
 

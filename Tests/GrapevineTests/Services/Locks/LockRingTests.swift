@@ -54,13 +54,13 @@ import Testing
     try await node.withLocks(prefix: "ring") { ring in _ = try await ring.lock("key") }
   }
 
-  @Test func `Locking a held key returns the same lock, and each new lock has a higher epoch`()
+  @Test func `A held key has one lock, and each new lock has a higher epoch`()
     async throws
   {
     let node = try makeNode("a", quick)
     try await node.withLocks(prefix: "ring") { ring in
       let first = try await ring.lock("key")
-      #expect(try await ring.lock("key") === first && first.isHeld)
+      #expect(ring.heldLock(of: "key") === first && first.isHeld)
       #expect(ring.heldKeys == ["key"])
       ring.unlock("key")
       ring.unlock("key")
@@ -181,31 +181,6 @@ import Testing
     try await eventually("three each") { workers.allSatisfy { $0.heldKeys.count == 3 } }
     for (index, worker) in workers.enumerated() { #expect(worker.heldKeys == Set(keys(index))) }
     for worker in workers { await worker.stop() }
-  }
-
-  @Test func `Concurrent requests for a key all get the same lock, which is held`() async throws {
-    let nodes = try await makeCluster("a", "b", adjust: quick)
-    try await nodes[0].withLocks(prefix: "ring") { ring in
-      for _ in 0..<50 {
-        let locks = try await withThrowingTaskGroup { group in
-          for _ in 0..<8 { group.addTask { try await ring.lock("key") } }
-          // One of the requests is cancelled.
-          group.addTask {
-            let task = Task { try await ring.lock("key") }
-            task.cancel()
-            return try await ring.lock("key")
-          }
-          return try await group.reduce(into: []) { $0.append($1) }
-        }
-        let first = try #require(locks.first)
-        #expect(locks.allSatisfy { $0 === first } && first.isHeld)
-        let epoch = nodes[0].runtime.inspectEngine { engine, _ in
-          engine.lockEpoch(of: LockID(prefix: "ring", key: "key"))
-        }
-        #expect(epoch == first.epoch)
-        ring.unlock("key")
-      }
-    }
   }
 
   @Test(.slow, arguments: [true, false])

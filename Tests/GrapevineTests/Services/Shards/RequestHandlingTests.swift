@@ -10,10 +10,10 @@ import Testing
   private let service: ShardedQuestion<Int, Int> = ClusterQuestion("count").sharded(into: 4)
 
   @Test(arguments: [false, true])
-  func `Requests don't overlap with ordered keys, or under a limit of one`(orders: Bool)
+  func `Requests don't overlap by default, or under a limit of one`(orders: Bool)
     async throws
   {
-    let handling = RequestHandling<Int>(concurrencyLimit: orders ? nil : 1, ordersKeys: orders)
+    let handling = orders ? RequestHandling<Int>() : .init(concurrencyLimit: 1, ordersKeys: false)
     try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
       cluster.run { node in
         try await node.serve(service, handling: handling) { _ in
@@ -35,6 +35,31 @@ import Testing
     }
   }
 
+  @Test func `Reads of a key run side by side, and a write waits for them`() async throws {
+    let (readerCount, mayEnd): (Locked<Int>, Locked<Bool>) = (Locked(0), Locked(false))
+    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+      cluster.run { node in
+        try await node.serve(service, handling: .init(onlyReads: { $0 == 0 })) { _ in
+        } answer: { _, _, request in
+          guard request == 0 else { return readerCount.withLock { $0 } }
+          readerCount.withLock { $0 += 1 }
+          defer { readerCount.withLock { $0 -= 1 } }
+          try await cluster.until(timeout: testTimeout) { mayEnd.withLock { $0 } }
+          try await Task.sleep(for: .milliseconds(50))
+          return 0
+        }
+      }
+      let node = cluster.nodes[0]
+      let reads = (1...3).map { _ in
+        Task { try await node.ask(service, 0, key: "k", timeout: testTimeout) }
+      }
+      try await cluster.until(timeout: testTimeout) { readerCount.withLock { $0 == 3 } }
+      mayEnd.withLock { $0 = true }
+      #expect(try await node.ask(service, 1, key: "k", timeout: testTimeout) == 0)
+      for read in reads { #expect(try await read.value == 0) }
+    }
+  }
+
   @Test func `An ordered key can ask itself through another key and another member`() async throws {
     let relay = ClusterQuestion<Int, Int>("relay")
     try await withTestCluster(size: 2, configure: tolerateStalls) { cluster in
@@ -44,7 +69,7 @@ import Testing
       }
       cluster.run { node in
         guard node === server else { return }
-        try await node.serve(service, handling: .init(concurrencyLimit: 1, ordersKeys: true)) { _ in
+        try await node.serve(service, handling: .init(concurrencyLimit: 1)) { _ in
         } answer: { _, _, count in
           count == 0
             ? 0 : try await node.ask(relay, count - 1, to: other.name, timeout: testTimeout) + 1
@@ -58,7 +83,7 @@ import Testing
     let steps = Locked<[Int]>([])
     try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
       cluster.run { node in
-        try await node.serve(service, handling: .init(ordersKeys: true)) { _ in
+        try await node.serve(service) { _ in
         } answer: { _, key, step in
           defer { steps.withLock { $0.append(step) } }
           guard step == 2 else { return step }

@@ -13,7 +13,7 @@ import Testing
 
   /// Answers with the node's name; the key "slow" waits for the latch first.
   @Sendable private func serveName(on node: Node) async throws {
-    try await node.serve(single, drain: .seconds(600)) { _ in
+    try await node.serve(single, handling: .init(ordersKeys: false)) { _ in
       node.name
     } answer: { name, key, _ in
       if key == "slow" { await latch.pass() }
@@ -105,14 +105,20 @@ import Testing
     }
   }
 
-  @Test func `A stuck request doesn't hold up a move`() async throws {
+  @Test(.slow) func `A stuck request keeps its shard, which a problem names`() async throws {
     defer { latch.open() }
     try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
       let (holder, other) = try await start(cluster)
       while latch.arrivals == 0 {
         _ = try await failure(other, "slow", timeout: .milliseconds(100))
       }
-      try await holder.leave()
+      async let report = holder.leave()
+      try await cluster.until(timeout: testTimeout) {
+        holder.problems.contains { $0.kind == .drain && "\($0)".contains("who-0") }
+      }
+      #expect(try await ask(other, "quick") == holder.name)
+      latch.open()
+      _ = try await report
       #expect(try await ask(other, "quick") == other.name)
     }
   }

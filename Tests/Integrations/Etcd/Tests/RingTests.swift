@@ -28,7 +28,7 @@ import Testing
     let store = try await connect(etcd.url)
     try await nodes[0].withLocks(prefix: "ring", store: store) { ring in
       let lock = try await ring.lock("key")
-      #expect(try await ring.lock("key") === lock)
+      #expect(ring.heldLock(of: "key") === lock)
       ring.unlock("key")
       ring.unlock("key")
       #expect(try await ring.lock("key").epoch > lock.epoch && !lock.isHeld)
