@@ -152,6 +152,20 @@ import Testing
     }
   }
 
+  @Test func `a holder keeps its lock while unseen exits are followed by new processes`() throws {
+    let ring = try SimulatedRing(count: 3) { $1.fastDetection = false }
+    try ring.claim(at: 0)
+    let epoch = ring.epoch(at: 0)
+    for old in 1...2 {
+      ring.simulation.crash(old, .process)
+      let new = ring.simulation.add(name: "new-\(old)", at: ring.simulation.endpoint(of: old))
+      ring.simulation.join(new, to: 0)
+      try ring.run(3)
+    }
+    try ring.run(10)
+    #expect(ring.epoch(at: 0) == epoch)
+  }
+
   @Test(arguments: [(25, 1), (0, 300), (10, 300)])
   func `a holder keeps its lock on a bad network`(loss: UInt64, trip: Int) throws {
     let ring = try SimulatedRing(count: 3)

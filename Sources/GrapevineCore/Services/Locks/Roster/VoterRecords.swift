@@ -75,15 +75,19 @@ struct VoterRecords: Sendable {
     }
   }
 
-  /// Dials the missing voters on whose hosts a member runs.
+  /// Dials the missing voters on whose hosts a member runs, and those whose address another has.
   ///
   /// On any other host, a refusal may come from a firewall.
   mutating func checkMissing(_ node: inout LocalNode) {
     for index in records.indices where records[index].fate == .unknown {
-      guard records[index].check == nil, !node.members.isLive(records[index].key),
+      guard records[index].check == nil, records[index].key != node.key,
         let endpoint = records[index].member?.endpoint,
         node.streams.outboundCount < node.configuration.joinStreamLimit,
-        node.liveEndpoints.contains(where: { $0.with(port: endpoint.port) == endpoint })
+        node.members.isLive(records[index].key)
+          ? (0..<node.members.count).count(where: {
+            node.members.endpoint(inSlot: $0) == endpoint && node.members.isLive($0)
+          }) > 1
+          : node.liveEndpoints.contains(where: { $0.with(port: endpoint.port) == endpoint })
       else { continue }
       let deadline = node.clock.advanced(by: 2 * node.responseTimeout)
       records[index].check = node.open(.ping, to: endpoint, for: .voterCheck, deadline: deadline)
@@ -101,7 +105,7 @@ struct VoterRecords: Sendable {
     let key = records[index].key
     return switch outcome {
     case .success(let other) where other != key: key
-    case .failure(.refused) where node.configuration.fastDetection: key
+    case .failure(.refused) where node.configuration.fastDetection && !node.members.isLive(key): key
     case .success, .failure: nil
     }
   }
