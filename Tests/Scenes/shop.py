@@ -101,6 +101,8 @@ def kills(name):
         deaths.append((time.time(), cluster.kill(host), time.time()))
         time.sleep(dice.choice([0, 1]))
         cluster.start(host)
+        # Otherwise the next kill would hold up the claims for this one's shards.
+        cluster.wait_for_shards()
     time.sleep(3)
     audit(cluster)
 

@@ -83,9 +83,12 @@ class Cluster:
         self.folder.mkdir()
         for host in self.hosts:
             self.start(host)
-        wait_for("all shards", lambda: sum(len(one.shards) for one in self.servers.values()) == 64)
+        self.wait_for_shards()
         self.balancer = threading.Thread(target=self.balance, daemon=True)
         self.balancer.start()
+
+    def wait_for_shards(self):
+        wait_for("all shards", lambda: sum(len(one.shards) for one in self.servers.values()) == 64)
 
     def balance(self):
         start, dice = time.time(), random.Random(0)
