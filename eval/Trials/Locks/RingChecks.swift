@@ -195,7 +195,9 @@ extension RingChecks {
         && simulation.read(other.node) { engine, _ in engine.leaseTerm(in: HandOverTrial.scope.id) }
           == nil
     }
-    if lacksLease, extraMemory > .zero { moveCount = nil }
+    if lacksLease, extraMemory > .zero, trial.workers.contains(where: \.isLeaving) {
+      moveCount = nil
+    }
     guard trial.sharesEvenly, let moveCount else { return }
     func share(among count: Int) -> Int { (trial.ringKeys.count + count - 1) / count }
     let moveLimit = joins * share(among: members + 1) + leaves * share(among: members)
