@@ -42,7 +42,11 @@ extension Engine {
 
   mutating func reviewConnectivity() {
     let wasInMinority = minority.isInMinority
-    minority.review(node)
+    // Other members' votes can tell of an exit that this node has missed.
+    let records = locks.voting.records
+    for key in records.voters where records.hasEnded(key) { minority.recordEnd(of: key) }
+    let goesOn = locks.voting.isActive(now: node.clock) && !node.configuration.stopsInMinority
+    minority.review(founder: locks.voting.canvass.founder, goesOn: goesOn, node)
     locks.voting.canvass.isInMinority = minority.isOutweighed
     guard minority.isInMinority != wasInMinority, node.configuration.stopsInMinority else { return }
     let (live, all) = (minority.liveCount, minority.liveCount + minority.lossCount)

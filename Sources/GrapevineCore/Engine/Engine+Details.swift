@@ -36,7 +36,7 @@ extension Engine {
     let reserved =
       [
         ReservedKeys.leaving, ReservedKeys.participant, ReservedKeys.sealing, ReservedKeys.zone,
-        ReservedKeys.visitor,
+        ReservedKeys.visitor, ReservedKeys.roster,
       ]
       + rings.flatMap { [$0.key, $0.changesKey] }
     return (state.liveCount - reserved.count(where: state.has), entries)

@@ -40,7 +40,7 @@ extension Engine {
       state.delete(scope.changesKey, &node)
       pushOwnState(since: previousVersion, isUrgent: true)
     case .changes(let bytes):
-      if canStoreChanges(in: scope) { _ = try? setReserved(scope.changesKey, bytes, now: now) }
+      if canStore(scope.changesKey) { _ = try? setReserved(scope.changesKey, bytes, now: now) }
     }
   }
 
@@ -74,7 +74,7 @@ extension Engine {
     }
     return RingSnapshot(
       members: members.sorted { $0.member.id < $1.member.id },
-      acceptsChanges: canStoreChanges(in: scope),
+      acceptsChanges: canStore(scope.changesKey),
       clusterSize: node.members.liveCount,
       locksAllowedAt: locks.readyAt(in: scope.id, now: now),
       isLeaseAtRisk: locks.rings.first { $0.id == scope.id }?.reportedStatus?.isAtRisk == true
@@ -110,13 +110,12 @@ extension Engine {
     }
   }
 
-  /// Returns whether the changes entry exists already or fits within the entry limit.
+  /// Returns whether a reserved entry exists already or fits within the entry limit.
   ///
   /// Replicas allow only ``ReservedKeys/count`` entries beyond the limit, and that allowance
-  /// doesn't cover the changes entry.
-  private func canStoreChanges(in scope: LockScope) -> Bool {
+  /// covers neither a ring's changes nor the roster.
+  func canStore(_ key: String) -> Bool {
     let state = node.members.state(node.slot)
-    return state.liveCount < node.configuration.entryLimit
-      || state.find(scope.changesKey)?.isDeleted == false
+    return state.liveCount < node.configuration.entryLimit || state.has(key)
   }
 }

@@ -3,6 +3,11 @@ extension Engine {
   /// The voters that this node knows of.
   package var roster: Roster? { locks.voting.roster }
 
+  /// The value of this node's roster entry.
+  package var publishedRoster: [UInt8]? {
+    node.members.state(node.slot).find(ReservedKeys.roster)?.value
+  }
+
   /// Whether the others would have to found a new roster if this node left now.
   ///
   /// That ends with a `leaseRenewed` event, once the node has announced that it is leaving.
@@ -32,10 +37,36 @@ extension Engine {
     let (ended, probes) = locks.reviewVoters(&node)
     ask([probes])
     for key in ended { endVoter(key) }
+    publishRoster()
     guard locks.wantsLease || locks.voting.isVoter(node) else { return }
     // A seed that has just started must hear of this cluster before it founds a roster of its own.
     heartbeats.callMissingSeeds(&node)
     if locks.voting.isVoter(node) { joins.joining.lookUpMissingSeeds(node) }
+  }
+
+  /// Tells the other members, which would found a second roster if all voters were cut off.
+  private mutating func publishRoster() {
+    guard let roster, !Mutation.rosterStaysPrivate.isEnabled else { return }
+    let published = publishedRoster
+    let isDue = roster.newest.voters[0] == node.key && node.members.liveCount > roster.voters.count
+    guard isDue || published != nil, canStore(ReservedKeys.roster) else { return }
+    var value: [UInt8] = []
+    Roster.write(roster, to: &value)
+    guard value != published, value.count <= node.configuration.valueSizeLimit else {
+      return
+    }
+    _ = try? setReserved(ReservedKeys.roster, value, now: node.clock)
+  }
+
+  mutating func readRosters() {
+    for key in exchange(&node.members.newRosters, with: []).sorted() {
+      guard let slot = node.members.slot(of: key),
+        let value = node.members.state(slot).find(ReservedKeys.roster)?.value
+      else { continue }
+      var reader = WireReader(value.indices)
+      locks.voting.learn(try? Roster.read(value.span, &reader), isActive: false, node)
+    }
+    locks.followVoting(&node)
   }
 
   mutating func answer(_ request: VoteRequest, to peer: MemberKey) -> Vote {

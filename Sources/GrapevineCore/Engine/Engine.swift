@@ -170,6 +170,7 @@ extension Engine {
     if let silent = detector.runSample(inRound: heartbeats.roundCount, &node) {
       replication.syncWithoutPackets(with: silent, &node)
     }
+    if !node.members.newRosters.isEmpty { readRosters() }
     if locks.isInUse, node.phase == .active { reviewVoters() }
     let voters = locks.isInUse ? locks.voting.records.voters : []
     liveness.runRound(observing: detector.observations, voters: voters, &node)

@@ -49,17 +49,21 @@ struct Minority: Sendable {
     hasGrown = hasGrown || isInMinority && losses.count == count && !node.isVisitor(slot)
   }
 
-  mutating func review(_ node: borrowing LocalNode) {
+  /// Counts again, and forgets the old losses unless they may have a roster of their own.
+  ///
+  /// A lost `founder` may have one, however few are with it. None has if this side `goesOn` under a
+  /// lease.
+  mutating func review(founder: MemberKey?, goesOn: Bool, _ node: borrowing LocalNode) {
     guard !losses.isEmpty else { return self = Minority() }
     let members = node.members
     let live = (0..<members.count).filter { members.isLive($0) && !node.isVisitor($0) }
     liveCount = live.count
     isInMinority = losses.count >= liveCount + (hasGrown ? 0 : 1)
     isOutweighed =
-      isInMinority
+      isInMinority || losses.contains { $0.member == founder }
       || losses.count == liveCount
         && losses.contains { loss in live.allSatisfy { loss.member < members.key(inSlot: $0) } }
-    guard !isOutweighed else { return }
+    guard !isOutweighed || goesOn else { return }
     let lifetime = Self.lossLifetime * node.interval
     hasGrown = false
     losses.removeAll { node.clock.since($0.time) >= lifetime }

@@ -25,6 +25,58 @@ import Testing
     #expect(ring.holders == [1] && ring.status(at: 0).obstacle == .minority)
   }
 
+  /// Starts `count` agents, of which the first enters the ring and takes the lock.
+  private func leaderAmongAgents(_ count: Int) throws -> SimulatedRing {
+    let ring = try SimulatedRing(count: 0)
+    for node in 0..<count { try ring.add(seeds: node == 0 ? [] : [0], isAgent: true) }
+    try ring.run(3)
+    try ring.enter(0)
+    try ring.claim(at: 0, for: 0)
+    for _ in 0..<5_000 where ring.holders.isEmpty { try ring.run(0.001) }
+    try #require(ring.holders == [0])
+    return ring
+  }
+
+  @Test(arguments: [0.0, 5.0])
+  func `the larger side founds no second roster when all voters are cut off`(delay: Double) throws {
+    let ring = try leaderAmongAgents(12)
+    try ring.run(delay)
+    let side = Set(ring.voters(at: 0)[0] + [0])
+    ring.simulation.isolate(side.sorted())
+    try ring.run(200)
+    let new = try ring.add(seeds: (0..<12).filter { !side.contains($0) })
+    try ring.claim(at: new, for: 50)
+    #expect(ring.holders == [0] && ring.status(at: new).obstacle != nil)
+    ring.release(at: 0)
+    ring.simulation.healAll()
+    try ring.run(40)
+    #expect(ring.holders == [new])
+  }
+
+  @Test func `a service among agents goes on at new addresses after all its voters are killed`()
+    throws
+  {
+    let ring = try SimulatedRing(count: 5)
+    for _ in 0..<2 { try ring.add(seeds: [0], isAgent: true) }
+    try ring.claim(at: 0, for: 5)
+    for node in 0..<5 { ring.simulation.crash(node, .process) }
+    let new = try ring.add(seeds: [5, 6])
+    try ring.claim(at: new, for: 15)
+    #expect(ring.holders == [new])
+  }
+
+  @Test func `hosts that died under a lease don't hold up a later founding`() throws {
+    let ring = try SimulatedRing(count: 6)
+    let workers = try (0..<20).map { _ in try ring.add(seeds: [0], isAgent: true) }
+    try ring.run(5)
+    for node in workers { ring.simulation.crash(node) }
+    try ring.run(60)
+    let last = try #require((0..<6).first { !ring.voters(at: 0)[0].contains($0) })
+    for node in 0..<6 where node != last { ring.simulation.crash(node, .process) }
+    try ring.claim(at: last, for: 15)
+    #expect(ring.holders == [last])
+  }
+
   @Test func `a seed that boots while it is cut off takes no lock`() throws {
     let ring = try SimulatedRing(count: 3)
     try ring.claim(at: 0)

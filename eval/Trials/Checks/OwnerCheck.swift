@@ -7,16 +7,20 @@ package final class OwnerCheck: FullCheck, Check {
   package static var guarantee: String {
     "each change of a node's own keys takes the next version, unless it changes nothing or is "
       + "refused; without being asked, a node deletes expired keys, at once, stops listing each "
-      + "lost lock once, and changes nothing else"
+      + "lost lock once, publishes each change of the roster once, and changes nothing else"
   }
 
   /// How often each node may still correct its announcements: once for each lock that it has lost.
   private var corrections = PerNode<Version>()
+  private var publishedRosters: PerNode<[UInt8]> = PerNode()
 
   /// A correction replaces an announcement, and deletes the changes since the last one.
   private static let entriesPerCorrection: Version = 2
 
-  package func didStart(_ node: Int) { corrections.reset(node, 0) }
+  package func didStart(_ node: Int) {
+    corrections.reset(node, 0)
+    publishedRosters.reset(node, [])
+  }
 
   package func didEmit(_ event: EngineEvent, by node: Int) {
     if case .lockLost = event { corrections[node] += 1 }
@@ -35,9 +39,12 @@ package final class OwnerCheck: FullCheck, Check {
 
   /// Imports the writes that the node made without being asked, and fails if any is unexpected.
   private func verifyAutomaticWrites(after input: Input, _ engine: Engine, at node: Int) {
-    let (unexpected, internalCount) =
+    let (unexpected, count) =
       ledger.synchronize(node, engine, reading: simulation.clockReading(of: node))
     if let unexpected { return fail(node, "\(unexpected) without being asked, after \(input)") }
+    let roster = engine.publishedRoster ?? []
+    let internalCount = count - min(count, roster == publishedRosters[node] ? 0 : 1)
+    publishedRosters[node] = roster
     let needed = (internalCount + Self.entriesPerCorrection - 1) / Self.entriesPerCorrection
     switch input {
     case .call: break

@@ -49,6 +49,24 @@ extension IslandTrial {
     try settle([last], after: "a scale-down")
   }
 
+  /// Cuts the voters off from a larger side, which then gets its first candidate.
+  func cutOffVoters() throws(Violation) {
+    let first = hosts[0]
+    for _ in 0..<(10 + random.index(3)) { addHost(memberCount: 1, hasCandidate: false) }
+    try settle(hosts, after: "the start of hosts without candidates")
+    let voters = simulation.read(first.nodes[0]) { engine, _ in engine.roster?.voters ?? [] }
+    let others = hosts.filter { host in
+      host !== first
+        && !voters.contains(simulation.read(host.nodes[0]) { engine, _ in engine.ownKey })
+    }
+    simulation.isolate(others.flatMap(\.nodes))
+    try run(for: .seconds(random.index(60)))
+    addCandidate(on: others[0])
+    try run(for: .seconds(15))
+    simulation.healAll()
+    try settle(hosts, after: "a cut between the voters and the rest")
+  }
+
   private func rollOut() throws(Violation) {
     for old in hosts {
       let new = addHost(memberCount: old.nodes.count)

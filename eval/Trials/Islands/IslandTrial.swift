@@ -6,7 +6,7 @@ import GrapevineSharding
 /// A seeded simulation of an election among hosts that find each other through a slow DNS.
 ///
 /// The last member of each host is a candidate from its start. The hosts start cold, go through
-/// random episodes, and scale down to one.
+/// random episodes, and scale down to one. Hosts without candidates may join that one.
 package final class IslandTrial {
   package enum Settings: Sendable { case `default`, stopsInMinority, minorityWait }
 
@@ -45,6 +45,7 @@ package final class IslandTrial {
     try startCold()
     for _ in 0..<2 { try runEpisode() }
     try scaleDown()
+    if settings == .default, random.chance(1, outOf: 2) { try cutOffVoters() }
     report.fingerprint = simulation.completeFingerprint()
     return report
   }
@@ -53,21 +54,23 @@ package final class IslandTrial {
   var leaders: [Int] { simulation.holders(of: ringKeys[0].lock) }
 
   @discardableResult
-  func addHost(memberCount: Int) -> SimulatedHost {
+  func addHost(memberCount: Int, hasCandidate: Bool = true) -> SimulatedHost {
     var configuration = GossipConfiguration()
     configuration.stopsInMinority = settings == .stopsInMinority
     configuration.minorityWait = settings == .minorityWait ? .seconds(20) : nil
     let host = SimulatedHost(memberCount: memberCount, configuration, in: simulation, &random)
-    let worker = SimulatedWorker(node: host.nodes[memberCount - 1], in: self)
     allHosts.append(host)
-    workers.append(worker)
-    worker.enterRing()
+    if hasCandidate { addCandidate(on: host) }
     return host
   }
 
   /// Starts the processes of a host again, at their old addresses.
   func reboot(_ host: SimulatedHost) {
     host.restart()
+    addCandidate(on: host)
+  }
+
+  func addCandidate(on host: SimulatedHost) {
     let worker = SimulatedWorker(node: host.nodes[host.nodes.count - 1], in: self)
     workers.append(worker)
     worker.enterRing()

@@ -58,6 +58,7 @@ package enum Mutation: String, CaseIterable, Sendable {
   case rosterSkipsListed = "roster-skips-listed"
   case rosterSkipsClaimants = "roster-skips-claimants"
   case rosterFoundsAtOnce = "roster-founds-at-once"
+  case rosterStaysPrivate = "roster-stays-private"
   case rosterDropsEpoch = "roster-drops-epoch"
   case seedsMayBeSilent = "seeds-may-be-silent"
   case messageWaitsForSlowest = "message-waits-for-slowest"
@@ -148,6 +149,7 @@ package enum Mutation: String, CaseIterable, Sendable {
     case .rosterSkipsListed: "counting out forgets the listed members"
     case .rosterSkipsClaimants: "counting out forgets the members that were told \"free\""
     case .rosterFoundsAtOnce: "a roster is founded again while its leases may run"
+    case .rosterStaysPrivate: "only voters and the members of rings know the roster"
     case .rosterDropsEpoch: "a node ignores the voters' highest epoch"
     case .seedsMayBeSilent: "a node founds a cluster although most seeds are silent"
     default: rawValue

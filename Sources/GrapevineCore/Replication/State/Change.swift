@@ -89,6 +89,8 @@ public enum ReservedKeys {
   package static let zone: String = "grapevine:zone"
   /// The key of a node that runs only for one command.
   package static let visitor: String = "grapevine:visitor"
+  /// The key under which a first voter tells the other members the roster.
+  package static let roster: String = "grapevine:roster"
   /// The key prefix for a member's announcement in a lock ring; 16 hexadecimal digits follow.
   package static let lockScope = "grapevine:locks:"
   /// The key prefix for the changes since a lock announcement; the ring's 16 digits follow.

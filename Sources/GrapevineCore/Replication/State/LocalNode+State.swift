@@ -46,6 +46,7 @@ extension LocalNode {
       emit(.member(.leaving(members.id(inSlot: slot))))
     }
     if outbox.reportsDetails { emitAnnouncements(log.announcementKeys) }
+    if log.hasRoster { members.newRosters.insert(members.key(inSlot: slot)) }
     if log.hasRoleChanged { emit(.peerChanged(members.id(inSlot: slot))) }
     guard !log.changes.isEmpty else { return }
     let id = members.id(inSlot: slot)

@@ -17,6 +17,8 @@ package struct MemberTable: Sendable {
   var hasReportedLimit = false
   /// At most one list with entries, and one without.
   var cachedLists: [CachedMemberList] = []
+  /// The members that have published a roster since the last round.
+  var newRosters: Set<MemberKey> = []
 
   /// The state of a member that has not published any entries yet.
   package let emptyState: VersionedState

@@ -18,6 +18,8 @@ package struct ChangeLog: Sendable {
   package var hasRoleChanged = false
   /// The keys of the member's new announcements.
   var announcementKeys: [String] = []
+  /// Whether the member published a roster.
+  var hasRoster: Bool = false
 
   package init(isRecording: Bool) {
     self.isRecording = isRecording
@@ -25,7 +27,11 @@ package struct ChangeLog: Sendable {
 
   package mutating func recordSet(_ entry: StoredEntry) {
     guard !entry.isReserved else {
-      if entry.key == ReservedKeys.leaving { isLeaving = true } else { hasRoleChanged = true }
+      switch entry.key {
+      case ReservedKeys.leaving: isLeaving = true
+      case ReservedKeys.roster: hasRoster = true
+      default: hasRoleChanged = true
+      }
       if entry.key.hasPrefix(ReservedKeys.lockScope) { announcementKeys.append(entry.key) }
       return
     }

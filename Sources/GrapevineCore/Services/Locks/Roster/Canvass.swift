@@ -23,6 +23,8 @@ struct Canvass: Sendable {
   /// What keeps this node from founding a roster, apart from the answers.
   var isSearching: Bool = false
   var isInMinority: Bool = false
+  /// The last member that was about to found a roster, while this node has heard of none.
+  var founder: MemberKey?
   /// Whether the operator has said that the missing members are gone.
   var isForced: Bool = false
   /// The voters that the last forced founding has given up.

@@ -17,6 +17,7 @@ extension Voting {
     if isListed {
       agrees = voter.remember(peer, for: length.memory(node), now: node.clock) && agrees
       highestEpoch = max(highestEpoch, clockEpoch)
+      if roster == nil { canvass.founder = peer }
       if canvass.nextDue < .never {
         let delay = node.interval.half + node.random.time(below: node.interval)
         canvass.endPass(nextAt: node.clock.advanced(by: delay))

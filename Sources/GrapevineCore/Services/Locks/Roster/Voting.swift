@@ -80,7 +80,7 @@ struct Voting: Sendable {
       lease.setEnd(node.clock)
       (change, records, askers, votedUntil) = (Change(), VoterRecords(), [], .zero)
     }
-    roster = new
+    (roster, canvass.founder) = (new, nil)
     followVoters(node)
     lists = lists.filter { records.contains($0.key) }
     canvass.cancel(nextAt: .never)
