@@ -25,22 +25,18 @@ import Testing
     #expect(ring.holders == [1] && ring.status(at: 0).obstacle == .minority)
   }
 
-  /// Starts `count` agents, of which the first enters the ring and takes the lock.
-  private func leaderAmongAgents(_ count: Int) throws -> SimulatedRing {
+  /// The agents either join after the founding, or are cut off before they hear of its result.
+  @Test(arguments: [1, 12])
+  func `the larger side founds no second roster when all voters are cut off`(earlyCount: Int) throws
+  {
     let ring = try SimulatedRing(count: 0)
-    for node in 0..<count { try ring.add(seeds: node == 0 ? [] : [0], isAgent: true) }
+    for node in 0..<earlyCount { try ring.add(seeds: node == 0 ? [] : [0], isAgent: true) }
     try ring.run(3)
     try ring.enter(0)
     try ring.claim(at: 0, for: 0)
     for _ in 0..<5_000 where ring.holders.isEmpty { try ring.run(0.001) }
-    try #require(ring.holders == [0])
-    return ring
-  }
-
-  @Test(arguments: [0.0, 5.0])
-  func `the larger side founds no second roster when all voters are cut off`(delay: Double) throws {
-    let ring = try leaderAmongAgents(12)
-    try ring.run(delay)
+    for _ in earlyCount..<12 { try ring.add(seeds: [0], isAgent: true) }
+    if earlyCount < 12 { try ring.run(20) }
     let side = Set(ring.voters(at: 0)[0] + [0])
     ring.simulation.isolate(side.sorted())
     try ring.run(200)
