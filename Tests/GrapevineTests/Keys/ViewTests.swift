@@ -84,7 +84,7 @@ import Testing
       }
       #expect(node.metrics.undecodableValueCount == 2)
       try await cluster.until(sink.lines, timeout: testTimeout) { !$0.isEmpty }
-      #expect(sink.lines.count == 1 && sink.lines[0].contains("“one”: it is not a valid Int"))
+      #expect(sink.lines.count == 1 && sink.lines[0].hasSuffix("reason=it is not a valid Int"))
     }
   }
 

@@ -59,6 +59,7 @@ struct ReportingDecoder<Value: Sendable>: Sendable {
     do {
       return try codec.decode(bytes)
     } catch {
+      let error: any Error = UndecodableValue(error) ?? error
       failures.record(error, type: Value.self, of: name, from: member)
       throw error
     }
