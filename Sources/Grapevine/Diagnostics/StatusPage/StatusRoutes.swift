@@ -106,7 +106,8 @@ struct StatusRoutes: Sendable {
       json.add("expectsReleases", expectsReleases)
       json.add("status", status)
       json.add("ready", notReadyReason(node) == nil)
-      json.add("encrypted", node.sealing != nil)
+      // In the other modes, a node answers a plain stream in plain text.
+      json.add("encrypted", node.sealingMode == .require)
       json.add("tcpOnly", node.runtime.driver.mailbox != nil)
       json.add("uptimeSeconds", MonotonicClock.now().since(startedAt) / .seconds(1))
     }

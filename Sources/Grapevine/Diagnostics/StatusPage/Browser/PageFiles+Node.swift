@@ -24,7 +24,7 @@ extension PageFiles {
         + (status.tcpOnly ? " --tcp-only" : "")
         + (status.label ? ` --label ${word(status.label)}` : ""));
       write($("sameAs"), "Run this in Grapevine's folder."
-        + (status.encrypted ? " The new node also needs the cluster's encryption key." : ""));
+        + (status.encryption ? " The new node also needs the cluster's encryption key." : ""));
     }
     function showWarnings({ connectivity, majorities = [], problems = [] }) {
       const lines = connectivity === "minority"
