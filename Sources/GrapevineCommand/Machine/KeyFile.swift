@@ -38,6 +38,12 @@ internal import GrapevineCommandLine
 
     var sealer: (any PacketSealer)? { keyring }
 
+    /// Whether the file no longer has the node's keys.
+    var hasChanged: Bool {
+      let (ids, current) = ((try? KeyFile(path).keys.map(\.id)) ?? [], keyring.keys)
+      return ids.first != current.primary || Set(ids) != Set(current.all)
+    }
+
     /// Reads the file again; a bad file changes nothing.
     func reload() throws {
       do {
@@ -62,6 +68,7 @@ internal import GrapevineCommandLine
   struct KeyFile: Sendable {
     let path: String = ""
     let sealer: (any PacketSealer)? = nil
+    let hasChanged: Bool = false
 
     init(_ path: String) throws {
       throw UsageError(

@@ -3,55 +3,80 @@ internal import Grapevine
 internal import GrapevineCommandLine
 internal import GrapevineTransport
 
-/// Reloads a node's key file, and lists a file that is bad or open to all users as a problem.
+/// Reloads a node's key file, and lists one that is bad, unread or open to all users as a problem.
 final class KeyReloader: Sendable {
+  private struct State {
+    /// The last warning about the file's mode.
+    var exposure: String?
+    /// Why the last reload failed.
+    var failure: String?
+  }
+
   private let file: KeyFile
   private let content: CommandHealth
   private let access: CommandHealth
-  /// The last warning about the file's mode; the lock also serializes reloads.
-  private let reported: Locked<String?> = Locked(nil)
+  /// The lock also serializes reloads.
+  private let state: Locked<State> = Locked(State())
 
-  private static let accessCheckInterval: Duration = .seconds(20)
+  private static let checkInterval: Duration = .seconds(2)
 
   init(_ file: KeyFile, on node: Node) {
     self.file = file
-    content = CommandHealth("reload", "--key-file", cure: "mend the file, and reload", on: node)
-    access = CommandHealth("access", "--key-file", cure: "run chmod o-rw on it", on: node)
-    checkAccess()
+    let cures = (
+      content: "make sure that the file is right, and reload",
+      access: "run chmod o-rw on it, or give its Secret's volume the defaultMode 0440"
+    )
+    content = CommandHealth("reload", "--key-file", cure: cures.content, on: node)
+    access = CommandHealth("access", "--key-file", cure: cures.access, on: node)
+    check()
     Task { [weak self] in
-      repeat {
-        try await Task.sleep(for: Self.accessCheckInterval)
-      } while self?.checkAccess() != nil
+      repeat { try await Task.sleep(for: Self.checkInterval) } while self?.check() != nil
     }
   }
 
   func handleSignal() { try? reload() }
 
   func reload() throws {
-    checkAccess()
-    try reported.withLock { _ in
+    defer { check() }
+    try state.withLock { state in
       do {
         try file.reload()
-        content.show(nil)
+        state.failure = nil
       } catch {
-        content.show("\(error)")
+        state.failure = "\(error)"
         Diagnostics.fail("\(error)")
         throw error
       }
     }
   }
 
-  private var exposure: String? {
-    var info = stat()
-    guard stat(file.path, &info) == 0, info.st_mode & (S_IROTH | S_IWOTH) != 0 else { return nil }
-    let verb = info.st_mode & S_IWOTH == 0 ? "read" : "write"
-    return "all users can \(verb) the key file “\(Argument(file.path))”"
+  private func check() {
+    state.withLock { state in
+      let (mode, name) = (Self.mode(of: file.path), "the key file “\(Argument(file.path))”")
+      // A pipe can be read only once.
+      let isUnread = mode & S_IFMT == S_IFREG && file.hasChanged
+      content.show(state.failure ?? (isUnread ? "\(name) has changed since it was read" : nil))
+      let verb = mode & S_IWOTH == 0 ? "read" : "write"
+      let cause =
+        mode & (S_IROTH | S_IWOTH) != 0 && isInOpenFolder ? "all users can \(verb) \(name)" : nil
+      access.show(cause)
+      if cause != exchange(&state.exposure, with: cause) { cause.map(Diagnostics.warn) }
+    }
   }
 
-  private func checkAccess() {
-    reported.withLock { [cause = exposure] reported in
-      access.show(cause)
-      if cause != exchange(&reported, with: cause) { cause.map(Diagnostics.warn) }
+  /// Whether all users can enter each folder on the way to the file.
+  private var isInOpenFolder: Bool {
+    guard let resolved = realpath(file.path, nil) else { return false }
+    defer { free(resolved) }
+    let path = String(cString: resolved)
+    return path.indices.allSatisfy {
+      path[$0] != "/" || Self.mode(of: String(path[...$0])) & S_IXOTH != 0
     }
+  }
+
+  /// Returns 0 for a file that doesn't exist.
+  private static func mode(of path: String) -> mode_t {
+    var info = stat()
+    return stat(path, &info) == 0 ? info.st_mode : 0
   }
 }
