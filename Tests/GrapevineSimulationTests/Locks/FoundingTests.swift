@@ -100,6 +100,24 @@ import Testing
     #expect(ring.holders == [seed, 2] && names == ["the silent seeds and members"])
   }
 
+  @Test(arguments: [(0x7F00_0101, true), (0x7F00_0001, false)] as [(UInt32, Bool)])
+  func `a seed knows its own name by the address that Debian gives it`(
+    address: UInt32,
+    founds: Bool
+  )
+    throws
+  {
+    let ring = try SimulatedRing(count: 0)
+    let node = ring.simulation.add(name: "node-0")
+    let named = Endpoint(ipv4: address, port: ring.simulation.endpoint(of: node).port)
+    // Nothing listens there.
+    ring.simulation.crash(ring.simulation.add(name: "gone", at: named), .process)
+    ring.simulation.nameService = { _, _ in [named] }
+    ring.simulation.start(node, seeds: ["web-1"])
+    try ring.run(15)
+    #expect((ring.connectivity(at: node) == .connected) == founds)
+  }
+
   @Test func `the operator's call outlasts the last lease`() throws {
     let ring = try SimulatedRing(count: 3)
     for node in 1...2 { ring.simulation.crash(node) }

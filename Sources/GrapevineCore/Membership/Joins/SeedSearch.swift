@@ -47,7 +47,13 @@ struct SeedSearch: Sendable {
     if others.contains(nil) { return .untried }
     guard seeds.isComplete else { return .unresolved }
     guard haveMostAnswered(seeds, node) else { return .silent }
-    return endpoints.contains(node.endpoint) || others.contains(.isSelf) ? nil : .unlisted
+    // Debian resolves a host's own name to this address, where a node may not listen.
+    let ownName = Endpoint(ipv4: 0x7F00_0101, port: seeds.bound?.port ?? node.endpoint.port)
+    let isNamed =
+      seeds.addresses.contains { seeds.resolved[$0] == [ownName] }
+      && seeds.contacts[ownName]?.outcome == .failed(.refused)
+    return endpoints.contains(node.endpoint) || others.contains(.isSelf) || isNamed
+      ? nil : .unlisted
   }
 
   /// Returns whether the hosts of most seeds have answered; half of them may be cut off.
