@@ -15,6 +15,16 @@ extension NodeHub {
     if retryError == nil { log.problems.end(.init(.socket, socket)) }
   }
 
+  func descriptorsRanOut() {
+    log.report(
+      .init(.socket, "descriptors"),
+      .recurring,
+      .warning,
+      "the process has no free file descriptor for a connection",
+      ["fix": "raise its limit (ulimit -n, LimitNOFILE), or look for a leak"]
+    )
+  }
+
   func socketRecovered(_ socket: String) {
     log.problems.end(.init(.socket, socket))
     log.write(.info, "a socket works again", ["socket": socket])

@@ -49,6 +49,73 @@ import Testing
     }
   }
 
+  @Test(arguments: [4, 5, 8, 11]) func `the only open host isn't blamed for the closed ones`(
+    count: Int
+  )
+    throws
+  {
+    let simulation = try formed(count)
+    for node in 1..<count { BlockedPath.inboundTCP.apply(to: node, in: simulation) }
+    #expect(try Set(findings(simulation)) == Set((1..<count).map { "tcp n\($0)" }))
+  }
+
+  private func suspicions(_ simulation: Simulation, at node: Int) -> [String] {
+    simulation.engine(at: node).suspectedProblems.map { "\($0.kind) \($0.subject)" }
+  }
+
+  @Test func `both sides of a lasting split remember who is missing`() throws {
+    let simulation = try formed()
+    _ = simulation.isolate([3, 4])
+    for seconds in [30, 300] {
+      try simulation.run(for: .seconds(seconds))
+      #expect(suspicions(simulation, at: 3) == ["down n0"] && suspicions(simulation, at: 1) == [])
+    }
+    #expect(simulation.engine(at: 1).missingNames == ["n3", "n4"])
+    let problems = simulation.engine(at: 4).suspectedProblems
+    simulation.mutate(4) { engine, _ in engine.supply(problems) }
+    #expect(try findings(simulation, at: 3) == ["down n0"])
+    simulation.healAll()
+    try simulation.run(for: .seconds(40))
+    #expect(suspicions(simulation, at: 3) == [] && simulation.engine(at: 1).missingNames == [])
+  }
+
+  @Test func `a seed that has left, or a worker that was killed, isn't missed`() throws {
+    let simulation = try formed()
+    simulation.leave(0)
+    simulation.crash(4, .process)
+    try simulation.run(for: .seconds(100))
+    #expect(suspicions(simulation, at: 1) == [] && simulation.engine(at: 1).missingNames == [])
+  }
+
+  @Test(arguments: [(3, false, true), (2, false, false), (5, true, false)])
+  func `three crashes are a loop, until the member stays up`(count: Int, leaves: Bool, isLoop: Bool)
+    throws
+  {
+    let simulation = try formed()
+    for round in 1...count {
+      if leaves { simulation.leave(4) }
+      try simulation.run(for: .seconds(2))
+      simulation.crash(4, round == 2 ? .host : .process)
+      simulation.restart(4, generation: 1_000_000 * UInt64(round))
+      simulation.join(4, to: 0)
+      try simulation.run(for: .seconds(10))
+    }
+    #expect(suspicions(simulation, at: 0) == (isLoop ? ["restarts n4"] : []))
+    try simulation.run(for: .seconds(360))
+    #expect(suspicions(simulation, at: 0) == [])
+  }
+
+  @Test func `a member that is cut off again and again hasn't crashed`() throws {
+    let simulation = try formed()
+    for _ in 0..<4 {
+      simulation.healAll()
+      try simulation.run(for: .seconds(30))
+      _ = simulation.isolate([4])
+      try simulation.run(for: .seconds(15))
+    }
+    #expect(!suspicions(simulation, at: 0).contains("restarts n4"))
+  }
+
   @Test func `closed TCP and a small MTU on one host are two findings`() throws {
     let simulation = try formed()
     let rule = LinkRule(datagramSizeLimit: 1_000, dropsStreams: true)

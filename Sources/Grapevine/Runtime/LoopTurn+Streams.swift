@@ -49,6 +49,7 @@ extension LoopTurn {
 
   private mutating func suspendAccepting() {
     driver.metrics.withLock { $0.acceptsExhausted += 1 }
+    driver.state.withLock { $0.delegate }?.descriptorsRanOut()
     table.acceptResumeTime = MonotonicClock.now() + Self.acceptRetryDelay
     setAccepting([])
   }

@@ -27,6 +27,8 @@ package protocol NodeRuntimeDelegate: AnyObject, Sendable {
   func socketFailed(_ socket: String, _ error: SystemError, retryError: SystemError?)
   /// Called when a failed socket works again.
   func socketRecovered(_ socket: String)
+  /// Called in the same way whenever a connection has to wait for a free descriptor.
+  func descriptorsRanOut()
 }
 
 extension NodeRuntimeDelegate {
@@ -37,4 +39,5 @@ extension NodeRuntimeDelegate {
   package func review(_ engine: inout Engine, now: Instant) -> Bool { false }
   package func socketFailed(_ socket: String, _ error: SystemError, retryError: SystemError?) {}
   package func socketRecovered(_ socket: String) {}
+  package func descriptorsRanOut() {}
 }

@@ -17,11 +17,14 @@ extension AnswerText {
     let omitted = answer.count("omittedCount") ?? 0
     var summary = problems.count == 1 ? "1 problem" : "\(problems.count) problems"
     if omitted > 0 { summary += ", and \(omitted) more in the members' status" }
-    let unanswered = names(answer.list("unanswered"))
+    let (unanswered, missing) = (names(answer.list("unanswered")), names(answer.list("missing")))
+    // Those members may have been replaced, or be cut off.
+    if problems.isEmpty { summary = missing.isEmpty ? "all is well" : "no problem found" }
     return lines + [
-      "\(problems.isEmpty ? "all is well" : summary); \(answer.word("answerCount")) of "
+      "\(summary); \(answer.word("answerCount")) of "
         + "\(answer.word("memberCount")) members answered"
         + (unanswered.isEmpty ? "" : ", but not \(unanswered)")
+        + (missing.isEmpty ? "" : "; fell silent earlier: \(missing)")
     ]
   }
 

@@ -36,6 +36,9 @@ extension Engine {
     } else {
       minority.recordEnd(of: key)
     }
+    if let slot = node.members.slot(of: key), node.members.isDown(slot) {
+      recordCrash(inSlot: slot)
+    }
     reviewConnectivity()
     locks.handleDeparture(of: key, hasEnded: hasEnded, &node)
   }

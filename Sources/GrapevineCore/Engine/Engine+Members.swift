@@ -122,6 +122,7 @@ extension Engine {
       guard !isFirstHand || !node.members.isLive(slot) || names.isVacant(slot, &node) else {
         return nil
       }
+      if node.members.isLive(slot) { recordCrash(inSlot: slot) }
       replaced = node.members.remove(holder)
     } else if !node.hasCapacity(for: id) {
       node.recordMemberRefused(id)
@@ -165,8 +166,10 @@ extension Engine {
         minority.recordArrival(inSlot: slot, node)
         reviewConnectivity()
       }
+      if before != nil { queries.checkups.crashes.forget(key) }
       addToPendingRequests(key)
     } else if node.members.status(slot).state == .left {
+      queries.checkups.crashes.forget(key)
       handleDeparture(of: key, hasEnded: true)
     } else if node.members.isDown(slot), before?.state == .alive {
       handleDeparture(of: key, hasEnded: false)

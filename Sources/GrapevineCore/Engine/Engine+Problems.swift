@@ -3,7 +3,8 @@ extension Engine {
   /// The problems that no event announces, because they only show over time.
   package var suspectedProblems: [Problem] {
     guard node.phase == .active else { return [] }
-    var problems = zoneProblems
+    var problems =
+      zoneProblems + lostSeedProblems + queries.checkups.crashes.problems(now: node.clock)
     for observation in detector.observations {
       let isLossy = observation.pings.showsLoss(now: node.clock, interval: node.interval)
       guard isLossy || liveness.failsToConnect(to: observation.key) && !observation.isSuspected,
@@ -18,6 +19,35 @@ extension Engine {
       )
     }
     return problems
+  }
+
+  /// The members that were lost at the seeds' addresses; a lone node has a problem of its own.
+  private var lostSeedProblems: [Problem] {
+    let missing = heartbeats.seeds.filter { node.members.liveCount(at: $0) == 0 }
+    guard !missing.isEmpty, hasPeers(atLeast: 1) else { return [] }
+    let down = node.members.departed.filter { node.members.isDown($0) && node.isResident($0) }
+      .map { (name: node.members.id(inSlot: $0).name, endpoint: node.members.endpoint(inSlot: $0)) }
+    let lost = node.tombstones.lost.addresses.map { ($0.name, $0.endpoint) } + down
+    return missing.compactMap { seed in lost.last { $0.1 == seed }?.0 }.map { name in
+      Problem(
+        .down,
+        name,
+        cause: "the member is a seed, and is still missing",
+        cure: "restart it, check the network, or remove it from the seeds"
+      )
+    }
+  }
+
+  /// The names of the members that have expired after they fell silent, and haven't returned.
+  package var missingNames: [String] {
+    let lost = node.tombstones.lost.addresses.filter(\.wasSilent).map(\.name)
+    return Set(lost).filter { node.members.key(named: $0) == nil }.sorted()
+  }
+
+  mutating func recordCrash(inSlot slot: Int) {
+    if node.isResident(slot) {
+      queries.checkups.crashes.record(node.members[slot], now: node.clock)
+    }
   }
 
   private var zoneProblems: [Problem] {

@@ -149,6 +149,7 @@ extension Engine {
     node.members.updateCachedLists { $0.beginRound() }
     heartbeats.recordMemberCount(node.members.count)
     if minority.lossCount > 0 { reviewConnectivity() }
+    if !queries.checkups.crashes.isEmpty { queries.checkups.crashes.expire(now: node.clock) }
     inquiries.expireRelays(&node)
     node.acks.expire(interval: node.interval, now: node.clock)
     if node.phase == .left {

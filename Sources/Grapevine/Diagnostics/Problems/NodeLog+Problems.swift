@@ -101,6 +101,8 @@ extension NodeLog {
       switch problem.kind {
       case .loss: append(.warning, "many packets are lost", fields)
       case .tcp: append(.warning, "streams do not get through, packets do", fields)
+      case .down: append(.warning, "a seed is missing", fields)
+      case .restarts: append(.warning, "a member keeps crashing", fields)
       default: append(.warning, "a member's zone is missing or misspelled", fields)
       }
     }

@@ -28,6 +28,7 @@ extension Problem.Kind {
   // MARK: Members
   package static var down: Self { Self(rawValue: "down") }
   package static var silent: Self { Self(rawValue: "silent") }
+  package static var restarts: Self { Self(rawValue: "restarts") }
   package static var stalls: Self { Self(rawValue: "stalls") }
   package static var behind: Self { Self(rawValue: "behind") }
   package static var limit: Self { Self(rawValue: "limit") }
@@ -72,6 +73,7 @@ extension Problem.Kind {
     case .socket: "free the port, and allow the process to bind it"
     case .down: "restart the member, or check its network"
     case .silent: "check the member's process and its network"
+    case .restarts: "read that member's log, and check its memory limit"
     case .stalls: "give the process more processor time and memory"
     case .limit: "raise that limit on all nodes"
     case .name: "give each process its own name"

@@ -5,8 +5,11 @@
 /// one that this node found when it joined. Later churn adds no senior members. And of any two
 /// members that a partition separates, one is senior to the other.
 package struct LostMembers: Sendable {
-  private struct Address {
+  struct Address {
     let key: MemberKey
+    let name: String
+    /// Whether the member was meant to stay, and nothing has shown the end of its process.
+    let wasSilent: Bool
     let endpoint: Endpoint
     let lostAt: Instant
     /// The number of members that were live at the time, all of which may try this address.
@@ -40,6 +43,8 @@ package struct LostMembers: Sendable {
 
   package var count: Int { seniors.count + juniors.count }
 
+  var addresses: [Address] { seniors + juniors }
+
   package func isSenior(_ key: MemberKey) -> Bool { seniorKeys.contains(key) }
 
   /// Records a new or returning member.
@@ -60,6 +65,9 @@ package struct LostMembers: Sendable {
     guard record.status.state == .down else { return }
     let address = Address(
       key: record.key,
+      name: record.id.name,
+      wasSilent: !record.hasExited && !record.state.has(ReservedKeys.visitor)
+        && !record.state.has(ReservedKeys.leaving),
       endpoint: record.endpoint,
       lostAt: now,
       liveCount: liveCount

@@ -2,6 +2,7 @@
 struct Checkups: Sendable {
   var reporter: Reporter = Reporter()
   var releases: Releases = Releases()
+  var crashes: Crashes = Crashes()
   /// The running checkup, and the last complete one.
   private var runs: [Checkup] = []
   /// The hosts of other clusters that have sent packets since the driver last took this list.

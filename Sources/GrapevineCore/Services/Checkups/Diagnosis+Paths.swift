@@ -74,12 +74,20 @@ extension Diagnosis {
     let members = Dictionary(grouping: entries.indices) { names[$0] }
     let inbound = Dictionary(grouping: links.indices) { names[links[$0].target] }
     let outbound = Dictionary(grouping: links.indices) { names[links[$0].source] }
+    // The faults that all ways to a host have in common say nothing about their sources.
+    let common = inbound.filter { $0.value.count > 1 }.mapValues { ways in
+      ways.reduce(Set(links[ways[0]].faults)) { $0.intersection(links[$1].faults) }
+    }
+    func isDueToTarget(_ link: Link) -> Bool {
+      !link.faults.isEmpty && common[names[link.target]]?.isSuperset(of: link.faults) == true
+    }
     return Set(names).sorted().flatMap { name -> [Place] in
-      let (to, from, members) = (inbound[name] ?? [], outbound[name] ?? [], members[name] ?? [])
+      let (to, all, members) = (inbound[name] ?? [], outbound[name] ?? [], members[name] ?? [])
       // With only two hosts, either can be at fault.
       guard
-        Set((to + from).flatMap { [names[links[$0].source], names[links[$0].target]] }).count > 2
+        Set((to + all).flatMap { [names[links[$0].source], names[links[$0].target]] }).count > 2
       else { return [] }
+      let from = all.filter { !isDueToTarget(links[$0]) }
       let ways = [
         Place(members: members, text: "on the way to \(name)", links: to, nearby: from),
         Place(members: members, text: "on the way from \(name)", links: from, nearby: to),

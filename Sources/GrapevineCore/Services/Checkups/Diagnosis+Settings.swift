@@ -4,7 +4,11 @@ extension Diagnosis {
     let zones: [(name: String, zone: String)] = entries.compactMap { entry in
       entry.report.map { (entry.member.name, $0.zone) }
     }
-    return differences(.encryption, "the encryption", \.encryption)
+    // Under `require`, a member without keys wouldn't be listed.
+    let admitsPlain = entries.contains { $0.member.sealing.map { $0.mode != .require } == true }
+    return differences(.encryption, "the encryption") {
+      $0.encryption ?? (admitsPlain ? "off" : nil)
+    }
       + differences(.interval, "the interval") { $0.report.map { "\($0.intervalMilliseconds) ms" } }
       + differences(.transport, "the transport") {
         $0.report.map { $0.usesOnlyStreams ? "TCP only" : "UDP and TCP" }

@@ -24,7 +24,7 @@ package struct Diagnosis: Sendable {
   static var tested: [Problem.Kind] { [.tcp, .udp, .mtu, .loss, .zone] }
   /// The problems whose subject is the member or host at fault.
   private static var ofOthers: [Problem.Kind] {
-    [.address, .dial, .behind, .limit, .name, .refused, .label, .decoding]
+    [.address, .dial, .behind, .limit, .name, .refused, .label, .decoding, .down, .restarts]
   }
 
   /// Problems that cause each other; a member's earliest stage explains its later ones.
@@ -108,18 +108,23 @@ package struct Diagnosis: Sendable {
   private func reportedFindings(hasOddKeys: Bool) -> [Finding] {
     let hosts = Dictionary(grouping: entries, by: \.member.address.address)
     let addresses = Dictionary(grouping: entries, by: \.member.address.description)
+    let listed = Set(entries.map(\.member.name))
     return entries.flatMap { entry in
       (entry.report?.problems ?? []).compactMap { problem in
         guard Self.ofOthers.contains(problem.kind) else {
           return Finding(members: [entry.member.name], problem: problem)
         }
+        // A member that is still listed has a finding of its own.
+        if problem.kind == .down, listed.contains(problem.subject) { return nil }
         let suspects = addresses[problem.subject] ?? hosts[problem.subject] ?? []
         // Members with different keys refuse each other, and the comparison has named the odd one.
         if problem.kind == .refused, hasOddKeys, suspects.contains(where: \.member.isLive) {
           return nil
         }
         // A member that has answered isn't refused now, but its problem may not have lapsed yet.
-        let names = suspects.filter { $0.report == nil || problem.kind == .dial }
+        let names = suspects.filter {
+          $0.report == nil || [.dial, .restarts].contains(problem.kind)
+        }
         let name = names.count == 1 ? names[0].member.name : problem.subject
         let isOther =
           names.isEmpty && !suspects.isEmpty && problem.subject != suspects[0].member.name

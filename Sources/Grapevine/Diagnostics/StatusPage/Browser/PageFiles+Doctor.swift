@@ -27,7 +27,8 @@ extension PageFiles {
           write(html("b"), someOf(problem.members)), " ", write(html("span"), describe(problem)),
           write(html("span", { class: "quiet" }), `Cure: ${problem.fix}`))));
         write($("verdict"), `${counted(result.problems.length, "problem")} at ${clock(Date.now())}`
-          + `; ${result.answerCount} of ${counted(result.memberCount, "member")} answered`);
+          + `; ${result.answerCount} of ${counted(result.memberCount, "member")} answered`
+          + (result.missing.length ? `; fell silent earlier: ${someOf(result.missing)}` : ""));
       } catch (error) {
         write($("verdict"), error.status ? error.message : "The node does not answer.");
       }
