@@ -76,20 +76,29 @@ extension CommandOptions {
     let others = try variables.apply(open, to: &self)
     let needsJoin = joinOption != nil || others.contains("--join") || others.contains("--key-file")
     joinsCluster = node.controlPath == nil && (!isQuery || needsJoin)
-    resolvePorts(fromVariables: others, variables)
-    if joinsCluster { try node.finalize(given: given + others) }
+    resolvePorts(of: command, fromVariables: others, variables)
+    if joinsCluster { try node.finalize(given: given + others, variables) }
   }
 
   /// Completes the addresses of a command that shares its variables with the host's node.
-  private mutating func resolvePorts(fromVariables names: [String], _ variables: OptionVariables) {
+  private mutating func resolvePorts(
+    of command: Subcommand,
+    fromVariables names: [String],
+    _ variables: OptionVariables
+  ) {
     let hasOwnPort = !names.contains("--bind")
     let bound = hasOwnPort ? AddressArgument.port(of: "\(variables.value(of: "--bind"))") : nil
     let nodePort = bound ?? AddressArgument.defaultPort
-    node.joinAddresses = node.joinAddresses.map {
-      AddressArgument.withPort(
-        $0,
-        names.contains("--join") ? nodePort : AddressArgument.defaultPort
-      )
+    let seeds = node.joinAddresses
+    let port = names.contains("--join") ? nodePort : AddressArgument.defaultPort
+    node.joinAddresses = seeds.map { AddressArgument.withPort($0, port) }
+    // The seeds may be candidates like this one. A single seed may be this host's node, though,
+    // and a candidate that found only itself there would lead beside the cluster's leader.
+    if command == .lead, !names.contains("--join"), let own = AddressArgument.port(of: node.bind),
+      Set(seeds).count > 1
+    {
+      node.joinAddresses += seeds.map { AddressArgument.withPort($0, own) }
+        .filter { [known = node.joinAddresses] in !known.contains($0) }
     }
     // That port leads to the node, and not to this process.
     if hasOwnPort, names.contains("--advertise"), let address = Endpoint(node.advertise ?? ""),

@@ -29,24 +29,6 @@ struct OptionVariables: Sendable {
     "GRAPEVINE_" + option.dropFirst(2).uppercased().replacing("-", with: "_")
   }
 
-  /// A warning for each variable that looks like an option's, but isn't one.
-  var warnings: [String] {
-    // Commands set the first ones for their children.
-    let known =
-      ["--node", "--epoch", "--election", "--topic", "--sender", "--kind"].map(Self.name)
-      + Self.sharedOptions.map(Self.name).sorted() + Self.ofOneProcess.sorted()
-    let isInPod = variables.contains { $0.parts.name == "KUBERNETES_SERVICE_HOST" }
-    return variables.map { "\($0.parts.name)" }.compactMap { name in
-      let words = name.uppercased().split(separator: "_")
-      // Kubernetes describes each service in variables such as GRAPEVINE_PORT_7000_TCP.
-      guard words.count > 1, Suggestion.distance(String(words[0]), "GRAPEVINE") <= 2,
-        !known.contains(name), !isInPod || !words.contains("PORT") && !words.contains("SERVICE")
-      else { return nil }
-      return
-        "ignored the unknown variable \(name)\(Suggestion.hint(name.uppercased(), among: known))"
-    }
-  }
-
   /// Returns the value of an option's variable; empty if it is unset.
   func value(of option: String) -> Argument {
     let name = Argument(Self.name(of: option))
@@ -69,7 +51,7 @@ struct OptionVariables: Sendable {
     }
   }
 
-  private static func values(in text: Argument, of option: Option<some Any>) throws -> [Argument] {
+  static func values(in text: Argument, of option: Option<some Any>) throws -> [Argument] {
     guard option.needsValue else {
       switch "\(text)".lowercased() {
       case "1", "true", "yes", "on": return [""]

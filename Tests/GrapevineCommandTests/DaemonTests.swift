@@ -122,6 +122,73 @@ import Testing
     #expect(OptionVariables(variables: names).warnings == expected)
   }
 
+  @Test(arguments: [
+    "GRAPEVINE_KEY_FILE=", "GRAPEVINE_KEY_FILE=\r", "GRAPEVINE_KEY=", "GRAPEVINE_KEY=swordfish",
+    "GRAPEVINE_KEYFILE=swordfish", "GRAPEVINE_KY_FILE=swordfish", "GRAPEVINE_SECRET=swordfish",
+    "export GRAPEVINE_KEY_FILE=swordfish", "\u{FEFF}GRAPEVINE_KEY_FILE=swordfish",
+    "GRAPEVINE_ENCRYPT=true",
+  ])
+  func `a slip in a key setting stops only a node that would run without keys`(text: String) throws
+  {
+    let variables = OptionVariables(variables: [Argument(text)])
+    let errors = [
+      #expect(throws: UsageError.self) { try NodeOptions(arguments: [], variables: variables) },
+      #expect(throws: UsageError.self) { try CommandOptions([], of: .lead, variables: variables) },
+    ]
+    #expect(errors.allSatisfy { $0?.description.contains("swordfish") == false })
+    #expect(try NodeOptions(arguments: ["--key-file=k"], variables: variables).keyFile == "k")
+    #expect(try !CommandOptions(["--control=c"], of: .members, variables: variables).joinsCluster)
+  }
+
+  @Test(arguments: [
+    ("LABEL=prod  # as on web-2", "a comment"), ("NAME=\"web\"", "quotes"), ("NAME=${ID}", "a $"),
+    ("CHECK=web=$HOSTNAME:80 true", "a $"), ("SET=a=1 b=$(hostname)", "a $"),
+    ("CHECK=web=1 test -e $HOME # or not", nil), ("ON=t echo $GRAPEVINE_SENDER", nil),
+    ("SET=color=#fff price=5$ hash=$2y$10$Ab \"tag=a #1\"", nil), ("NAME=web#1", nil),
+  ])
+  func `a value that was written for a shell gets a warning`(text: String, slip: String?) {
+    let starts = slip.map { ["GRAPEVINE_\(text.prefix { $0 != "=" }) has \($0)"] } ?? []
+    #expect(variables([text]).warnings.elementsEqual(starts) { $0.hasPrefix($1) })
+  }
+
+  @Test(arguments: [
+    ("--bind=:7001 --join=a --join=b:9", "a:7000 b:9 a:7001"), ("--bind=:7001 --join=a", "a:7000"),
+    ("--bind=:7000 --join=a --join=b", "a:7000 b:7000"), ("--join=a --join=b", "a:7000 b:7000"),
+  ])
+  func `a candidate also tries its own port on several hosts`(line: String, seeds: String) throws {
+    let options = try CommandOptions(
+      line.split(separator: " ").map { Argument(String($0)) },
+      of: .lead
+    )
+    #expect(options.node.joinAddresses.joined(separator: " ") == seeds)
+  }
+
+  @Test(arguments: [
+    (NodeTerminal.Reader.log, "", false), (.log, "--json", true), (.toTheEnd, "", true),
+    (.log, "--json --hide-values", false), (.toTheEnd, "--hide-values", false),
+  ])
+  func `values and answers go to a terminal or to JSON, but not to a log`(
+    reader: NodeTerminal.Reader,
+    options: String,
+    areShown: Bool
+  ) async throws {
+    let other = try NodeTerminal("--bind=127.0.0.1:0", "--name=b", "--set=dsn=secret-1")
+    let node = try NodeTerminal(
+      ["--bind=127.0.0.1:0", "--name=a", "--join=\(try await other.address())"]
+        + ["--on", "token", "echo secret-2", "--check", "up=secret-3", "true"]
+        + options.split(separator: " ").map(String.init),
+      reader: reader
+    )
+    node.type("set own secret-4")
+    try await other.line("set a own")
+    other.type("ask token please")
+    for text in ["dsn", "handled"] { try await node.line(containing: text) }
+    #expect(
+      (1...4).allSatisfy { node.output.contains("secret-\($0)") == areShown },
+      "\(node.output)"
+    )
+  }
+
   @Test(arguments: [(3, "+--+---++-+++", "++++++------+"), (3, "-+++", "---+"), (1, "+-+", "+-+")])
   func `a check rises and falls after several runs`(count: Int, runs: String, health: String) {
     var results = KeyCheck.Results(runCount: count)

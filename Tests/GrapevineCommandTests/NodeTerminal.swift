@@ -17,7 +17,10 @@ final class NodeTerminal: Sendable {
 
   /// How much of the process's output is read.
   enum Reader {
+    /// A terminal shows all of it.
     case toTheEnd
+    /// All of it goes to a pipe.
+    case log
     case firstLine
     case nobody
   }
@@ -42,7 +45,8 @@ final class NodeTerminal: Sendable {
     reader: Reader = .toTheEnd
   ) throws {
     self.arguments = arguments
-    let (typed, printed, told) = (try Pipe(isSocket: true), try Pipe(), try Pipe())
+    let (typed, told) = (try Pipe(.sockets), try Pipe(.plain))
+    let printed = try Pipe(reader == .toTheEnd ? .terminal : .plain)
     let empty = open("/dev/null", O_RDONLY | O_CLOEXEC)
     defer { for end in [empty, typed.read, printed.write, told.write] { close(end) } }
     let source: CInt? = input == .typed ? typed.read : input == .empty ? empty : nil
@@ -227,14 +231,24 @@ extension NodeTerminal {
     let read: CInt
     let write: CInt
 
-    /// Creates a pipe, or a socket pair, which can be written without SIGPIPE after its reader
-    /// exits.
-    init(isSocket: Bool = false) throws {
-      var ends: [CInt] = [-1, -1]
-      let type = CInt(SOCK_STREAM.rawValue)
-      guard (isSocket ? socketpair(AF_UNIX, type, 0, &ends) : pipe(&ends)) == 0 else {
-        throw Failure("no pipe can be opened")
+    enum Kind {
+      case plain
+      /// A socket can be written without SIGPIPE after its reader exits.
+      case sockets
+      case terminal
+    }
+
+    init(_ kind: Kind) throws {
+      var (ends, raw): ([CInt], termios) = ([-1, -1], termios())
+      cfmakeraw(&raw)
+      let result = ends.withUnsafeMutableBufferPointer { ends in
+        switch kind {
+        case .plain: pipe(ends.baseAddress)
+        case .sockets: socketpair(AF_UNIX, CInt(SOCK_STREAM.rawValue), 0, ends.baseAddress)
+        case .terminal: openpty(ends.baseAddress, ends.baseAddress?.successor(), nil, &raw, nil)
+        }
       }
+      guard result == 0 else { throw Failure("no pipe can be opened") }
       for end in ends { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
       (read, write) = (ends[0], ends[1])
     }

@@ -100,7 +100,7 @@ def long_script():
     sender = start("node", "--bind=:0", "--join=:7000", "--fail-on-error", stdin=subprocess.PIPE,
                    bufsize=0)
     sender.stdin.write(b"set ready yes\n")
-    wait_for("both", lambda: "listening" in text("log") and "ready = yes" in text("log"))
+    wait_for("both", lambda: "listening" in text("log") and "ready (3 B)" in text("log"))
     receiver.send_signal(signal.SIGSTOP)
     sender.stdin.write(b"".join(b"send a t %d\n" % number for number in range(2000)) + b"leave\n")
     time.sleep(0.5)

@@ -75,7 +75,7 @@ struct KeyCheck: Sendable, Equatable {
     do {
       guard let failure else {
         let entry = Entry(key: key, value: value, version: try node.set(key, value))
-        return output.emit(SessionLine("set", entry, of: node.id))
+        return output.emit(set: entry, of: node.id)
       }
       let text = "\(ByteText.word(key)): \(failure)"
       output.emit(SessionLine("unhealthy", text, ["key": key, "reason": failure]))

@@ -189,7 +189,7 @@ extension NodeOptions {
       .flag(\.failsOnError),
     Row(
       "--hide-values",
-      "Prints only the sizes of other members' values, to keep them out of logs."
+      "Prints only the sizes of values and answers, even on a terminal or with --json."
     )
     .flag(\.hidesValues),
     Row("--json", "Prints one JSON object per line instead of text.").flag(\.isJSON),

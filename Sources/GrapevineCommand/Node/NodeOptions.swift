@@ -72,7 +72,7 @@ extension NodeOptions {
     for (option, value) in given { try option.apply(value, to: &self) }
     let names = given.map(\.option.name)
     let others = try variables.apply(Self.table.filter { !names.contains($0.name) }, to: &self)
-    try finalize(given: names + others)
+    try finalize(given: names + others, variables)
     let keys = initialKeys.map(\.key) + checks.map(\.key)
     for check in checks where keys.count(where: { $0 == check.key }) > 1 {
       throw UsageError("--check: the key “\(check.key)” also has a --set or another --check")
@@ -82,7 +82,8 @@ extension NodeOptions {
   /// Derives the remaining defaults, and validates all options.
   ///
   /// `given` names the options that the user passed.
-  mutating func finalize(given: [String]) throws {
+  mutating func finalize(given: [String], _ variables: OptionVariables) throws {
+    if keyFile == nil { try variables.requireNoKeySetting() }
     if !given.contains("--interval") { interval = preset.gossip.interval }
     // The last step of turning encryption off may remove only the key file.
     guard keyFile != nil || !given.contains("--encryption") || sealingMode == .accept else {

@@ -55,7 +55,7 @@ final class NodeSession: Sendable {
   private init(_ options: NodeOptions) throws {
     self.options = options
     startup = Startup(checkCount: options.checks.count)
-    output = SessionOutput(since: start, isJSON: options.isJSON)
+    output = SessionOutput(since: start, isJSON: options.isJSON, hidesValues: options.hidesValues)
     let file = try options.keyFile.map(KeyFile.init)
     node = try options.start(keys: file, logSink: WarningSink(emit: output.emit)) { [startup] _ in
       startup.isReady
@@ -114,7 +114,7 @@ extension NodeSession {
     let notices = node.events()
     for member in notices.members where !member.isSelf {
       emit(SessionLine(.joined(member.id), at: node))
-      for entry in member.entries { emit(line(for: .keySet(member.id, entry))) }
+      for entry in member.entries { output.emit(set: entry, of: member.id) }
     }
     Task { await follow(notices) }
     try signals.handle(reload: keys?.handleSignal) { [self] number in
@@ -182,20 +182,14 @@ extension NodeSession {
     }
   }
 
-  private func line(for event: Event) -> SessionLine {
-    guard options.hidesValues, case .keySet(let id, let entry) = event else {
-      return SessionLine(event, at: node)
-    }
-    return SessionLine(sizeOf: entry, of: id)
-  }
-
   private func follow(_ notices: EventStream) async {
     var lastConflict: JSON?
     for await notice in notices {
       switch notice {
       case .missed(let count, _): emit(SessionLine(droppedCount: count))
+      case .event(.keySet(let id, let entry)): output.emit(set: entry, of: id)
       case .event(let event):
-        let line = line(for: event)
+        let line = SessionLine(event, at: node)
         guard case .nameConflict = event else {
           emit(line)
           continue

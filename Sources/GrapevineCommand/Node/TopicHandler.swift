@@ -63,8 +63,13 @@ struct TopicHandler: Sendable, Equatable {
       if let warning = outcome.warning {
         log.emit(SessionLine(warning: "\(ByteText.word(topic)): \(warning)", ["topic": topic]))
       }
-      let text = "\(sender), output \(ByteText.formatted(output, limit: 100))"
-      let fields = message.sender.fields.adding(output.fields)
+      // A message's handler prints for the log, but a question's prints for the sender.
+      let isShown = log.showsValues || use == .log
+      let text =
+        isShown
+        ? "\(sender), output \(ByteText.formatted(output, limit: 100))"
+        : "\(sender), output (\(NumberText.bytes(output.count)))"
+      let fields = message.sender.fields.adding(isShown ? output.fields : ["size": output.count])
       log.emit(SessionLine("handled", topic: topic, text, fields))
       return output
     } catch {

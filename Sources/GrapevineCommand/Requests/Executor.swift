@@ -35,13 +35,16 @@ final class Executor: Sendable {
     case .set(let key, let value):
       try requireNoHealthCheck(on: key)
       let entry = Entry(key: key, value: value, version: try node.set(key, value))
-      confirm(SessionLine("set", entry, of: node.id))
+      session?.output.emit(set: entry, of: node.id)
+      output.confirm(SessionLine("set", entry, of: node.id))
     case .delete(let key):
       try requireNoHealthCheck(on: key)
       guard node.entry(of: key, member: node.name) != nil else {
         throw UsageError("this node has no key “\(Argument(key))”")
       }
-      confirm(SessionLine(deleted: key, version: try node.delete(key), of: node.id))
+      let change = SessionLine(deleted: key, version: try node.delete(key), of: node.id)
+      session?.output.emit(change)
+      output.confirm(change)
     case .leave: session?.leave()
     case .members: try output.print(SessionLine(membersOf: node))
     case .metrics: try output.print(SessionLine(metrics: node.counters))
@@ -87,11 +90,6 @@ final class Executor: Sendable {
       try output.print(await body())
       return 0
     }
-  }
-
-  private func confirm(_ change: SessionLine) {
-    session?.output.emit(change)
-    output.confirm(change)
   }
 
   private func requireNoHealthCheck(on key: String) throws {
