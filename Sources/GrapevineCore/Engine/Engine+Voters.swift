@@ -3,6 +3,9 @@ extension Engine {
   /// The voters that this node knows of.
   package var roster: Roster? { locks.voting.roster }
 
+  /// How long this node asks the voters to remember it.
+  package var leaseMemory: Duration { Duration(locks.voting.length.memory(node)) }
+
   /// The value of this node's roster entry.
   package var publishedRoster: [UInt8]? {
     node.members.state(node.slot).find(ReservedKeys.roster)?.value

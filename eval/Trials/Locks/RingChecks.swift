@@ -25,7 +25,7 @@ final class RingChecks {
 
   /// How long a key may lack a holder while all nodes agree on the members.
   static let gapLimit = Duration.seconds(3)
-  /// Replaces `gapLimit` while a ring member is in its `lockGrace` period or requests no keys.
+  /// Replaces `gapLimit` while a ring member starts, requests no keys, or has died on a long lease.
   static let longGapLimit = Duration.seconds(10)
   /// The time allowed from the end of all faults until keys stop moving.
   static let settlingLimit = Duration.seconds(90)
@@ -118,6 +118,11 @@ final class RingChecks {
 
   func recordProcessEnd(at node: Int, _ kind: CrashKind) {
     leases.recordProcessEnd(at: node)
+    // Exclusion requires that claims outwait a lease which slow rounds have lengthened.
+    let memory = simulation.read(node) { engine, _ in engine.leaseMemory }
+    if kind == .host, trial.rules.majorityOf == nil, memory > Self.gapLimit + extraMemory {
+      allowsLongGapsUntil = max(allowsLongGapsUntil, simulation.now + memory + Self.gapLimit)
+    }
     let isHidden = kind == .host && simulation.isMember(node)
     hasHiddenEnd = hasHiddenEnd || isHidden || expectation == .split
   }
@@ -249,7 +254,7 @@ extension RingChecks {
           return !engine.canAcquireLocks(in: ring, now: now) || engine.leaseTerm(in: ring) == nil
         }
     }
-    if mayBeSlow { allowsLongGapsUntil = now + Self.longGapLimit }
+    if mayBeSlow { allowsLongGapsUntil = max(allowsLongGapsUntil, now + Self.longGapLimit) }
 
     let serving = ring.filter { $0.isServing && !$0.isLeaving }
     var held: Set<LockID> = []
