@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Runs docs/guides/tutorial.md without a person: three nodes in three processes join, one sets a
 # key, is killed and restarts under its name, and all leave. Prints what each process printed, and
-# how long the others took to see each step.
+# how long the others took to see each step. The nodes write to files, so they show only the sizes
+# of values.
 #
 #   docs/examples/three-terminals.sh            builds grapevine and uses it
 #   docs/examples/three-terminals.sh PROGRAM    uses this build of it
@@ -82,12 +83,12 @@ start one --bind $seed --name web-1 --set role=web
 shows one started
 start two --bind 127.0.0.1:7001 --join $seed --name web-2 --set role=web
 start three --bind 127.0.0.1:7002 --join $seed --name db-1 --set role=db
-took "three processes start and know each other" "$since" "db-1  role = db" one two
-shows three "web-2  role = web"
+took "three processes start and know each other" "$since" "db-1  role (2 B)" one two
+shows three "web-2  role (3 B)"
 
 since=$(milliseconds)
 type_line two 'set motd hello, all'
-took "all others have a new value" "$since" "web-2  motd = hello, all" one three
+took "all others have a new value" "$since" "web-2  motd (10 B)" one three
 type_line three members
 shows three "3 known, 3 live"
 
