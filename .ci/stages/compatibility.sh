@@ -42,6 +42,7 @@ once build_optimized Writers
 in_real_time
 
 timeout 120 Tests/Scenes/mixed-commands.sh "$results/commands"
+timeout 300 python3 -B Tests/Scenes/node-upgrade.py "$results"/commands/{old,new}
 timeout 300 python3 -B Tests/Scenes/lead-upgrade.py "$results"/commands/{old,new}
 timeout 300 "$old/Correspondent" first | timeout 300 "$consumers/Correspondent" second
 timeout 120 "$old/Sharder" first | timeout 120 "$consumers/Sharder" second

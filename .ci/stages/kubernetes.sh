@@ -12,8 +12,14 @@ source .ci/lib/builds.sh
 
 cluster=Tests/Scenes/support/kubernetes.sh
 
-build_pod() {
-  built -c release --package-path Tests/Consumer --product Pod "${static[@]}" "${another_package[@]}"
+# Both programs have encryption, and share the build of .ci/package.
+build_pods() {
+  local product
+  trap 'rm -f Tests/Consumer/Package.resolved' RETURN
+  for product in Pod grapevine; do
+    POD=1 built -c release --package-path Tests/Consumer --product "$product" --static-swift-stdlib \
+      --disable-local-rpath -debug-info-format none --scratch-path .build-package "${another_package[@]}"
+  done
 }
 
 # Gives the cluster the image $1, with the program $2.
@@ -27,8 +33,7 @@ needs_namespaces
 needs python3 python3
 needs openssl openssl
 needs busybox busybox-static
-once build_release
-once build_pod
+once build_pods
 in_real_time
 
 if [[ -z ${KUBECTL:-} ]]; then
@@ -38,8 +43,8 @@ if [[ -z ${KUBECTL:-} ]]; then
   "$cluster" down
   "$cluster" up 3
 fi
-load web .build-static/release/Pod
-load cron "$grapevine_program"
+load web .build-package/release/Pod
+load cron .build-package/release/grapevine
 : "${ROUNDS:=2}"
 patience=$((600 + 300 * ROUNDS)) \
   bounded python3 -B Tests/Scenes/manifests.py "$ROUNDS" "$results" $KUBECTL

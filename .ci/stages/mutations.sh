@@ -69,7 +69,7 @@ declare -A directed=(
   [roster-counts-out-late]='count out voters that' [roster-skips-listed]='only a killed voter'
   [roster-skips-new-set]='needs the new voters' [roster-drops-at-once]='only a killed voter'
   [roster-skips-claimants]='only a killed voter' [roster-founds-at-once]='hosts have returned'
-  [roster-stays-private]='no second roster'
+  [roster-stays-private]='no second roster' [admit-strangers]=NeighborTests
 )
 
 # Some check must notice the mutation $1.

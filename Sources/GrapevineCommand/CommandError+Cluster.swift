@@ -17,7 +17,8 @@ extension CommandError {
     let reasons =
       failures.isEmpty ? [SearchObstacle.blockedPeer.rawValue] : failures.map(\.description)
     let lines = reasons.map { "\n  \($0)" }.joined()
-    self.init("no node could be joined within \(limit.text):\(lines)")
+    let isFinal = failures.contains { $0.reason == .notJoined(.untrustedNetwork) }
+    self.init("no node could be joined\(isFinal ? "" : " within \(limit.text)"):\(lines)")
   }
 
   /// Creates the error for a name conflict; nil unless the node lost its name to another process.

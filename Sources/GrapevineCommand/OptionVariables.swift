@@ -1,4 +1,5 @@
 internal import Glibc
+internal import Grapevine
 internal import GrapevineCommandLine
 
 /// Reads options from the environment, such as `--key-file` from `GRAPEVINE_KEY_FILE`.
@@ -9,6 +10,7 @@ struct OptionVariables: Sendable {
   static let sharedOptions: Set<String> = [
     "--control", "--join", "--join-timeout", "--label", "--preset", "--interval", "--tcp-only",
     "--no-fast-detection", "--key-file", "--timeout", "--zone", "--encryption", "--packet-size",
+    "--trust-network",
   ]
 
   /// The variables that describe one `node` or `lead`, so that its children must not inherit them.
@@ -53,11 +55,10 @@ struct OptionVariables: Sendable {
 
   static func values(in text: Argument, of option: Option<some Any>) throws -> [Argument] {
     guard option.needsValue else {
-      switch "\(text)".lowercased() {
-      case "1", "true", "yes", "on": return [""]
-      case "0", "false", "no", "off": return []
-      default: throw UsageError("it is “\(text)”, but must be true or false")
+      guard let isOn = Bool(word: "\(text)") else {
+        throw UsageError("it is “\(text)”, but must be true or false")
       }
+      return isOn ? [""] : []
     }
     guard option.isRepeatable else { return [text] }
     var values: [Argument] = []

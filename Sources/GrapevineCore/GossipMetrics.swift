@@ -148,6 +148,8 @@ public struct GossipMetrics: Sendable, Hashable {
     case fromSelf
     /// The message is meant for another member, or for a previous instance of this node.
     case misdirected
+    /// The message comes from another host, and this node admits only its own.
+    case otherHost
   }
 
   /// A count for each ``DropReason``.

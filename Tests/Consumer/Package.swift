@@ -26,13 +26,19 @@ let programs = [
   "WorkSharding": "work-sharding.swift",
 ]
 
+// Only the pod needs a trait, and with it another package.
+let buildsPod = Context.environment["POD"] != nil
+
 let package = Package(
   name: "Consumer",
-  dependencies: [.package(name: "Grapevine", path: "../..")],
-  targets: programs.map { name, file in
+  dependencies: [
+    .package(name: "Grapevine", path: "../..", traits: buildsPod ? ["Encryption"] : [])
+  ],
+  targets: programs.filter { ($0.key == "Pod") == buildsPod }.map { name, file in
     .executableTarget(
       name: name,
-      dependencies: [.product(name: "Grapevine", package: "Grapevine")],
+      dependencies: (["Grapevine"] + (buildsPod ? ["GrapevineEncryption"] : []))
+        .map { .product(name: $0, package: "Grapevine") },
       path: "Examples",
       exclude: ["three-terminals.sh"] + programs.values.filter { $0 != file },
       sources: [file],

@@ -94,7 +94,7 @@ import Testing
     let count = try #require(outcome.json["false_down"])
     // Seven nodes declare the isolated node down, and it declares all seven down.
     #expect(count == 14)
-    #expect(outcome.failures.count == 1)
+    #expect(outcome.failures.count { $0.contains("down") } == 1)
   }
 
   @Test func `one-way link cuts don't get a member declared down`() throws {

@@ -135,7 +135,8 @@ import Testing
     #expect(number(outcome, "converged") == 1)
     let time = try #require(median(outcome, "propagation_ms"))
     #expect(time > 0 && time < 3_000)
-    #expect(try #require(number(outcome, "repair_packets_per_update")) > 0)
+    #expect(try #require(number(outcome, "packets_per_update")) >= 7)
+    #expect(abs(try #require(number(outcome, "repair_packets_per_update"))) < 7)
     #expect(try #require(number(outcome, "bytes_per_update")) > 0)
   }
 

@@ -145,6 +145,54 @@ def encryption_on_and_off():
     print("encryption: on and off, with a whole cluster after each of 30 restarts")
 
 
+def half_encrypted():
+    key = keys(0, OLD)
+    cluster(lambda _: [*key, "--encryption=seal"])
+    start(VICTIM, *key, "--encryption=accept")
+    start(5, *key)
+    wait_for("a problem", lambda: ask(1, "doctor")["problems"])
+    for _ in range(8):
+        kinds = {problem["kind"] for problem in ask(1, "doctor")["problems"]}
+        assert kinds and not kinds & {"udp", "tcp", "unreachable"}, kinds
+    print("half-encrypted: no firewall is blamed")
+
+
+def https_probes():
+    cluster(lambda host: keys(host, OLD))
+    for _ in range(4):
+        lab.run(None, "bash", f"printf '\\x16\\x03\\x01 hello' >/dev/tcp/{address(VICTIM)}/7000")
+        time.sleep(1)
+    fixes = [problem["fix"] for problem in ask(1, "doctor")["problems"]]
+    assert fixes and not any("key" in fix for fix in fixes), fixes
+    print(f"https-probes: {fixes[0]}")
+
+
+def rejected_tcp():
+    cluster()
+    for side in ["dport", "sport"]:
+        lab.run(VICTIM, "nft -f -",
+                f"add rule ip lab cuts iifname eth0 tcp {side} 7000 reject with tcp reset")
+    start(VICTIM)
+    expect("tcp", lambda: lab.cut([]))
+
+
+def changed_key_file():
+    cluster(lambda host: keys(host, OLD))
+    pathlib.Path(f"key{VICTIM}").write_text(f"{OLD}\n{NEW}")
+    expect("reload", lambda: keys(VICTIM, OLD))
+
+
+def reused_address():
+    """The victim's address goes to a node of a cluster with another key, which must stay content."""
+    cluster(lambda host: keys(host, OLD))
+    nodes.pop(VICTIM).kill()
+    lab.start(VICTIM, [program, "node", "--control=control0", *keys(0, NEW)], stdout=subprocess.DEVNULL,
+              stderr=subprocess.DEVNULL)
+    time.sleep(40)
+    wait_for("silence", lambda: not ask(0, "doctor")["problems"] or time.sleep(1), 60)
+    print("reused-address: the new owner's doctor gives no advice to share keys")
+
+
 def calm():
     """Restarts one host after the other under 1 % loss, while the doctor runs all the time."""
     def options(host):
@@ -193,7 +241,12 @@ scenes = {
     "blocked-tcp": lambda: firewall("tcp", "tcp dport 7000"),
     "blocked-udp": lambda: firewall("udp", "udp dport 7000"),
     "heavy-loss": lambda: firewall("loss", "numgen random mod 100 < 50"),
+    "rejected-tcp": rejected_tcp,
     "small-mtu": small_mtu,
+    "half-encrypted": half_encrypted,
+    "https-probes": https_probes,
+    "changed-key-file": changed_key_file,
+    "reused-address": reused_address,
     "wrong-address": lambda: option("address", f"--advertise={address(99)}"),
     "missing-key": lambda: missed_rotation("encryption", (OLD, NEW)),
     "deaf-key": lambda: missed_rotation("encryption", (OLD, NEW), (NEW, OLD)),

@@ -1,6 +1,7 @@
 // The program for the manifests in docs/kubernetes. One pod leads, and all serve and ask shards.
 import Glibc
 import Grapevine
+import GrapevineEncryption
 
 func environment(_ name: String) -> String? { getenv(name).map { String(cString: $0) } }
 
@@ -13,6 +14,7 @@ var configuration = Node.Configuration(
   name: environment("POD_NAME"),
   seedAddresses: ["web-gossip:7000"]
 )
+configuration.sealer = try Keyring(SealingKey(hexadecimal: environment("CLUSTER_KEY") ?? ""))
 configuration.advertise = environment("POD_IP")
 configuration.gossip.label = environment("POD_NAMESPACE").map { "\($0)/web" }
 configuration.statusPage = .metrics

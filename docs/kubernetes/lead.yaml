@@ -1,4 +1,4 @@
-# Three pods, one of which runs a shell command. The image needs `grapevine` and /bin/sh.
+# Three pods, one of which runs a shell command. The image needs `grapevine` with encryption, and /bin/sh.
 apiVersion: v1
 kind: Service
 metadata:
@@ -35,6 +35,10 @@ spec:
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector: { matchLabels: { app: cron } }
+      securityContext: { fsGroup: 65534 }
+      volumes:
+        - name: keys
+          secret: { secretName: grapevine, defaultMode: 0440 }
       containers:
         - name: cron
           image: registry.example/cron:1
@@ -43,6 +47,7 @@ spec:
             - --name=$(POD_NAME)
             - --advertise=$(POD_IP)
             - --label=$(POD_NAMESPACE)/cron
+            - --key-file=/keys/cluster.key
             - --bind=:7000
             - --join=cron-gossip:7000
             # A new service's name can take half a minute to resolve.
@@ -60,6 +65,8 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
             - name: POD_IP
               valueFrom: { fieldRef: { fieldPath: status.podIP } }
+          volumeMounts:
+            - { name: keys, mountPath: /keys }
           readinessProbe:
             httpGet: { path: /ready, port: 7000 }
             periodSeconds: 2

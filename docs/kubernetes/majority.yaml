@@ -45,6 +45,8 @@ spec:
           image: registry.example/web:1
           env:
             - { name: MAJORITY_OF, value: "3" }
+            - name: CLUSTER_KEY
+              valueFrom: { secretKeyRef: { name: grapevine, key: cluster.key } }
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: POD_NAMESPACE

@@ -41,6 +41,8 @@ spec:
         - name: web
           image: registry.example/web:1
           env:
+            - name: CLUSTER_KEY
+              valueFrom: { secretKeyRef: { name: grapevine, key: cluster.key } }
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: POD_NAMESPACE

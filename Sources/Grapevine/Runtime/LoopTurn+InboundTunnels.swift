@@ -42,7 +42,10 @@ extension LoopTurn {
         if !tunnel.isIdentified, let server = table.statusServer, HTTPRequest.looksLikeHTTP(bytes) {
           close(tunnel)
           server.enqueue((tunnel.connection, tunnel.source, Array(buffer[..<count])))
-        } else if tunnel.isIdentified || bytes[0] == TunnelFormat.magic && driver.mailbox != nil {
+        } else if tunnel.isIdentified
+          || bytes[0] == TunnelFormat.magic && driver.mailbox != nil
+            && driver.state.withLock({ $0.engine.admits(host: tunnel.source) })
+        {
           tunnel.isIdentified = true
           receive(bytes, from: tunnel)
         } else {

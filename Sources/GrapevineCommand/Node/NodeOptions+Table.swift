@@ -88,6 +88,12 @@ extension NodeOptions {
         + "plain traffic. To encrypt a running cluster, take all nodes through them in this order."
     )
     .choice(\.sealingMode, ["accept": .accept, "seal": .seal, "require": .require]),
+    Row(
+      "--trust-network",
+      "Admits other hosts without --key-file. Any host that reaches the port can then read all "
+        + "keys, and run the handlers."
+    )
+    .flag(\.trustsNetwork),
     Row("--packet-size BYTES", "The largest UDP payload. Lower it on all nodes for a small MTU.")
       .count(\.packetSize, 560...65_507, default: "that of the preset"),
   ]

@@ -23,6 +23,7 @@ struct NodeOptions: OptionTarget, Sendable, Equatable {
   var statusPage = Node.StatusPage.local
   var pageHosts: [String] = []
   var showsEncryptedCluster = false
+  var trustsNetwork: Bool = false
   var keyFile: String?
   var sealingMode: SealingMode = .require
   var packetSize: Int?
@@ -111,6 +112,7 @@ extension NodeOptions {
     configuration.transport = isTCPOnly ? .streams : .datagramsAndStreams
     configuration.name = name
     configuration.zone = zone
+    configuration.trustsNetwork = trustsNetwork
     // Use `.embedded` instead of `.off`, because commands read the status page in process.
     configuration.statusPage = statusPage == .off ? .embedded : statusPage
     configuration.statusPage.hosts = pageHosts

@@ -54,7 +54,11 @@ extension Engine {
     if let code = Liveness.refusal(of: session, by: observer, from: port, &node) {
       return refuse(session.id, [code.rawValue])
     }
-    node.streams.enqueue(.hello, makeHello(.liveness), on: session.id)
+    node.streams.enqueue(
+      .hello,
+      makeHello(.liveness),
+      on: session.id
+    )
     node.flush(session.id)
     liveness.accept(session.id, for: observer, &node.streams)
   }
@@ -77,6 +81,7 @@ extension Engine {
       node.metrics.drops[.misdirected] += 1
       return
     }
+    if let other = ping.introduction { return handle(other, in: ping, from: peer, at: source) }
     node.metrics.pingsIn += 1
     if let section = ping.section { handleUpdateAboutSelf(section) }
     guard !node.isSuperseded else { return }
@@ -93,9 +98,12 @@ extension Engine {
     from peer: MemberKey,
     at source: Endpoint
   ) {
+    let isDirect = peer == ack.target
+    if isDirect, ack.sequence == introductionSequence {
+      return handleIntroduction(ack.introduction, of: peer, at: source)
+    }
     node.metrics.acksIn += 1
     let owner = node.acks.owner(of: ack.sequence)
-    let isDirect = peer == ack.target
     if isDirect, let section = ack.section {
       // The ack to a challenge can carry the member's own confirmation of its down status.
       let answersChallenge =

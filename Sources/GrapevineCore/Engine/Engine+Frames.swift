@@ -113,10 +113,12 @@ extension Engine {
     }
     guard let ticket = session.owner.joinTicket else { return }
     let isAdmitted = node.members.contains(MemberKey(peer)) || node.hasCapacity(for: peer)
-    joins.finish(
-      ticket,
-      isAdmitted ? .joined(peer) : .full(memberLimit: node.configuration.memberLimit),
-      &node
-    )
+    let outcome: JoinOutcome =
+      if admission.isOwnHost != nil, !node.liveEndpoints.allSatisfy(admits(host:)) {
+        .failed(.untrustedNetwork)
+      } else {
+        isAdmitted ? .joined(peer) : .full(memberLimit: node.configuration.memberLimit)
+      }
+    joins.finish(ticket, outcome, &node)
   }
 }

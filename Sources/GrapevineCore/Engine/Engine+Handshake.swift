@@ -1,14 +1,17 @@
 // Runs the stream handshake, which accepts or refuses a peer based on its label, protocol version,
 // purpose and name.
 extension Engine {
-  /// Encodes this node's hello: protocol versions, label, purpose, identity and status.
-  func makeHello(_ purpose: StreamPurpose) -> [UInt8] {
+  /// Encodes this node's hello: protocol versions, label, purpose, identity, status and seeds.
+  ///
+  /// Without an `address`, the hello vouches for its receiver.
+  func makeHello(_ purpose: StreamPurpose, to address: Endpoint? = nil) -> [UInt8] {
     var bytes: [UInt8] = []
     Hello(label: node.outbox.label, purpose: purpose, instance: node.instance).write(to: &bytes)
     let head = Section.begin(node.key, in: &bytes)
     Section.write(identity: node.id, to: &bytes)
     Section.write(node.members[node.slot].claim(now: node.clock), to: &bytes)
     if let isolation { Signal.isolation(isolation).write(to: &bytes) }
+    admission.introduction(to: address, ownSeeds, node).write(to: &bytes)
     Section.end(head, in: &bytes)
     return bytes
   }
@@ -21,9 +24,18 @@ extension Engine {
     var reader = start
     let hello = try Hello.read(bytes, &reader)
     let (id, isInbound) = (session.id, session.isInbound)
+    guard admits(host: session.endpoint) else {
+      node.metrics.drops[.otherHost] += 1
+      queries.checkups.record(Stranger(session.endpoint, .otherHost, isDial: true))
+      return isInbound
+        ? refuse(id, Exclusion.otherHost.refusal) : fail(id, .untrustedNetwork, .abort)
+    }
     guard hello.label == node.outbox.label else {
       node.metrics.drops[.wrongLabel] += 1
-      queries.checkups.recordDrop(.wrongLabel, from: session.endpoint)
+      // Only a node that looks for a seed has a wrong label; others look for their lost members.
+      let other = try? Introduction.find(bytes, inSectionAt: reader)
+      let isDial = isInbound && hello.purpose == .sync && other?.isSearching != false
+      queries.checkups.recordDrop(.wrongLabel, from: session.endpoint, isDial: isDial)
       isInbound
         ? refuse(id, [RefusalCode.wrongLabel.rawValue]) : fail(id, .wrongLabel, .abort)
       return
@@ -36,6 +48,7 @@ extension Engine {
         : fail(id, versionMismatch(hello.lowestVersion, hello.highestVersion), .abort)
       return
     }
+    let other = try Introduction.find(bytes, inSectionAt: reader)
     let section = try Section.read(bytes, &reader)
     let port = isInbound && hello.purpose == .liveness ? try reader.fixed(bytes, size: 2) : nil
     guard reader.isAtEnd, let identity = section.identity, let claim = section.claim else {
@@ -46,6 +59,11 @@ extension Engine {
       generation: identity.generation
     )
     guard MemberKey(peer) == section.key else { throw .malformed }
+    guard hello.instance == node.instance || admit(peer, other, hello.purpose, claim, session)
+    else {
+      node.metrics.drops[.misdirected] += 1
+      return refuse(id, Exclusion.otherCluster.refusal)
+    }
     node.streams.identify(peer, hello.purpose, on: id)
     if section.key != node.key { joins.joining.handleHello(section, now: node.clock) }
     if let port {
@@ -55,6 +73,25 @@ extension Engine {
     } else {
       handleHelloReply(hello, peer, claim, session)
     }
+  }
+
+  /// Returns whether the sender of a hello may go on; an answer has already admitted this node.
+  private mutating func admit(
+    _ peer: MemberID,
+    _ other: Introduction?,
+    _ purpose: StreamPurpose,
+    _ claim: Section.StatusClaim,
+    _ session: StreamSession
+  ) -> Bool {
+    let key = MemberKey(peer)
+    if purpose == .ping {
+      // Strangers get an answer too, which shows them that their member has ended.
+      return !session.isInbound || !peer.name.hasSameBytes(as: node.id.name)
+        || admission.isRelated(other, key, at: claim.endpoint, ownSeeds, node)
+    }
+    if session.isInbound { return review(other, of: key, at: claim.endpoint) }
+    admission.admit(key, other, at: session.endpoint, ownSeeds, node)
+    return true
   }
 
   /// Accepts or refuses the hello of an inbound stream.
@@ -93,7 +130,11 @@ extension Engine {
     if hello.purpose == .messages, !Courier.mayAcceptStream(&node) {
       return refuse(id, [RefusalCode.busy.rawValue])
     }
-    node.streams.enqueue(.hello, self.makeHello(hello.purpose), on: id)
+    node.streams.enqueue(
+      .hello,
+      makeHello(hello.purpose),
+      on: id
+    )
     if hello.purpose == .sync { replication.beginSync(on: id, &node) }
     if [.inquiry, .messages].contains(hello.purpose) { node.streams.begin(.messaging, on: id) }
   }
@@ -165,7 +206,11 @@ extension Engine {
       joins.retry(index, at: retryAt, wasAnswered: true)
       node.streams.close(session.id, .finish)
     case .wrongLabel:
-      fail(session.id, .wrongLabel, .finish)
+      switch reader.isAtEnd ? nil : Exclusion(rawValue: try reader.byte(bytes)) {
+      case nil: fail(session.id, .wrongLabel, .finish)
+      case .otherCluster: fail(session.id, .otherCluster, .finish)
+      case .otherHost: fail(session.id, .untrustedHost, .finish)
+      }
     case .versionMismatch:
       let lowest = try reader.byte(bytes)
       fail(session.id, versionMismatch(lowest, try reader.byte(bytes)), .finish)

@@ -56,7 +56,7 @@ extension Engine {
   package mutating func join(_ target: Endpoint, now: Instant) -> JoinTicket {
     tick(now)
     let ticket = JoinTicket(rawValue: node.outbox.nextTicket())
-    begin(Dial(ticket: ticket, endpoint: target))
+    begin(Dial(ticket: ticket, endpoint: target), isExplicit: true)
     return ticket
   }
 
@@ -91,7 +91,7 @@ extension Engine {
       joins.joining.advance(waitedForNameAt: names.waitedAt, &node)
       for step in exchange(&joins.joining.steps.queue, with: []) {
         switch step {
-        case .dial(let dial): begin(dial)
+        case .dial(let dial): begin(dial, isExplicit: joins.joining.isExplicit(dial))
         case .cancel(let ticket): cancelJoin(ticket, now: node.clock)
         case .forget(let endpoints): removeSeeds(endpoints, now: node.clock)
         }
@@ -105,7 +105,8 @@ extension Engine {
     node.emit(.peerChanged(node.id))
   }
 
-  private mutating func begin(_ dial: Dial) {
+  /// Starts a dial; an explicit one merges this node's cluster, if it has one, with any other.
+  private mutating func begin(_ dial: Dial, isExplicit: Bool) {
     let target = dial.endpoint
     switch node.phase {
     case .left: joins.report(.failed(.closed), of: dial, &node)
@@ -113,11 +114,14 @@ extension Engine {
       joins.report(.failed(.nameTaken(by: competitor, at: target)), of: dial, &node)
     case .active where target == node.endpoint || target == joins.joining.seeds.bound:
       joins.report(.isSelf, of: dial, &node)
+    case .active where !admits(host: target):
+      joins.report(.failed(.untrustedNetwork), of: dial, &node)
     case .active where joins.pending.count >= node.configuration.joinLimit:
       joins.report(.failed(.busy), of: dial, &node)
     case .active:
       addSeeds([target], now: node.clock)
-      joins.begin(dial.ticket, target, &node)
+      if admission.cluster != nil { admission.prepareDial(of: target, ownSeeds, node) }
+      joins.begin(dial, mergesClusters: isExplicit && admission.cluster != nil, &node)
     }
   }
 }

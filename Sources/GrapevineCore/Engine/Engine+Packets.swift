@@ -5,6 +5,7 @@ extension Engine {
     tick(now)
     node.metrics.packetsIn += 1
     node.metrics.packetBytesIn += datagram.count
+    guard admission.admits(host: source) else { return refuseHost(of: datagram, at: source) }
     guard !node.isSuperseded else { return }
     do throws(MalformedDatagram) {
       let header = try PacketHeader.read(datagram, label: node.outbox.label)
@@ -15,25 +16,28 @@ extension Engine {
       }
       let isUnexpectedSource = limitReplies(source, of: header.sender, datagram.count)
       defer { node.outbox.packets.clearQuota() }
+      // Pings and channel records name their receiver, and acks and replies answer this node.
+      let isUnknown = isUnexpectedSource && !admission.knows(header.sender, node)
       var reader = WireReader(PacketHeader.size..<datagram.count)
       var isScheduled = false
-      var isInSync = false
       switch header.kind {
       case .heartbeat:
         let heartbeat = try Heartbeat.read(datagram, &reader)
+        if isUnknown { return askForIntroduction(of: header.sender, at: source) }
         node.metrics.heartbeatsIn += 1
         isScheduled = heartbeat.isScheduled
-        isInSync = heartbeat.fingerprint == node.members.fingerprint
         if isUnexpectedSource, isScheduled {
           names.handleUnexpectedSource(header.sender, from: source, &node)
         }
-        handleHeartbeat(heartbeat, isInSync: isInSync, from: header.sender, at: source)
+        handleHeartbeat(heartbeat, from: header.sender, at: source)
       case .digest:
         try DigestRange.validate(datagram, reader)
+        if isUnknown { return askForIntroduction(of: header.sender, at: source) }
         node.metrics.digestsIn += 1
         handleDigest(datagram, reader, from: header.sender, at: source)
       case .delta:
         try Delta.validate(datagram, reader)
+        if isUnknown { return askForIntroduction(of: header.sender, at: source) }
         node.metrics.deltasIn += 1
         handleDelta(datagram, reader, from: header.sender, at: source)
       case .push:
@@ -43,6 +47,7 @@ extension Engine {
           break
         }
         try PushHeader.validate(datagram, reader)
+        if isUnknown { return askForIntroduction(of: header.sender, at: source) }
         handlePush(head, datagram, reader, from: header.sender, at: source)
       case .ping:
         handlePing(try Ping.read(datagram, &reader), from: header.sender, at: source)
@@ -54,6 +59,7 @@ extension Engine {
         handleAck(try Ping.read(datagram, &reader), datagram, from: header.sender, at: source)
       case .request:
         let (sequence, request) = try Inquiry.readRequest(datagram, &reader)
+        if isUnknown { return askForIntroduction(of: header.sender, at: source) }
         handleRequest(request, sequence, from: header.sender, at: source)
       case .reply:
         let (sequence, reply) = try Inquiry.readReply(datagram, &reader)
@@ -62,17 +68,23 @@ extension Engine {
       detector.recordHeard(header.sender, isScheduled: isScheduled, &node)
     } catch {
       node.metrics.drops[error.reason] += 1
-      queries.checkups.recordDrop(error, from: source)
+      queries.checkups.recordDrop(error, from: source, isDial: false)
     }
+  }
+
+  @inline(never)
+  private mutating func refuseHost(of datagram: Span<UInt8>, at source: Endpoint) {
+    node.metrics.drops[.otherHost] += 1
+    guard (try? PacketHeader.read(datagram, label: node.outbox.label)) != nil else { return }
+    queries.checkups.record(Stranger(source, .otherHost, isDial: false))
   }
 
   private mutating func handleHeartbeat(
     _ heartbeat: Heartbeat,
-    isInSync: Bool,
     from peer: MemberKey,
     at source: Endpoint
   ) {
-    if isInSync {
+    if heartbeat.fingerprint == node.members.fingerprint {
       names.markAccepted(.byPacket)
       replication.handleAgreement(with: peer)
       guard let slot = node.members.slot(of: peer) else { return }

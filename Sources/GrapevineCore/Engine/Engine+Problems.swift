@@ -87,6 +87,14 @@ extension Engine {
     return missing <= 0
   }
 
+  /// Whether the node has no peers, or only some that may not be the cluster of its seeds.
+  package var isAlone: Bool {
+    guard hasPeers(atLeast: 1) else { return true }
+    guard let obstacle = searchObstacle else { return false }
+    // Without TCP, the search goes on although a seed has become a member.
+    return obstacle != .unlisted || !heartbeats.seeds.contains(where: hasLiveMember(at:))
+  }
+
   /// Whether the node has seeds but no peers, and members have expired while they were down.
   package var hasLostItsCluster: Bool {
     node.phase == .active && node.tombstones.lost.count > 0 && !heartbeats.seeds.isEmpty

@@ -19,7 +19,11 @@ extension Engine {
     tick(now)
     guard let session = node.streams.find(id), session.phase == .connecting else { return }
     detector.recordConnection(session, &node)
-    var payload = makeHello(session.purpose)
+    // A process with this node's name can't know it as a member.
+    let vouches =
+      [.nameCheck, .announcement].contains(session.owner)
+      || joins.index(of: session.owner.joinTicket).map { joins.pending[$0].mergesClusters } == true
+    var payload = makeHello(session.purpose, to: vouches ? nil : session.endpoint)
     if session.purpose == .liveness { payload.appendFixed(UInt64(port), size: 2) }
     node.streams.beginHandshake(payload, on: id)
     produceOutput(id)
@@ -37,6 +41,11 @@ extension Engine {
       }
     } catch {
       node.metrics.drops[error.reason] += 1
+      if bytes.count > 1, bytes[0] == PacketHeader.sealedMagic, bytes[1] == PacketHeader.version,
+        let source = address(of: id)
+      {
+        queries.checkups.recordDrop(.sealed, from: source, isDial: true)
+      }
       fail(id, .notGrapevine, .abort)
     }
     if node.streams.recordIncomplete(on: id, now: node.clock) {

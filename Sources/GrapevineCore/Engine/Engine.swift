@@ -18,6 +18,7 @@ package struct Engine: Sendable {
   var detector: FailureDetector
   var liveness = Liveness()
   var joins = Joins()
+  var admission: Admission = Admission()
   var minority: Minority = Minority()
   var names = Names()
 
@@ -176,6 +177,7 @@ extension Engine {
     let voters = locks.isInUse ? locks.voting.records.voters : []
     liveness.runRound(observing: detector.observations, voters: voters, &node)
     heartbeats.attemptReconnect(&node)
+    announceCluster(to: observers)
     if messaging.hasChannels { messaging.runRound(isLossy: network.isLossy, &node) }
   }
 

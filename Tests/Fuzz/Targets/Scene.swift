@@ -64,7 +64,10 @@ enum Scene {
         to: &bytes
       )
       Section.end(head, in: &bytes)
-      cluster.drive(0) { $0.receive(bytes, from: Cast.endpoints[5], now: $1) }
+      cluster.drive(0) {
+        $0.admitSender(of: bytes, at: Cast.endpoints[5])
+        $0.receive(bytes, from: Cast.endpoints[5], now: $1)
+      }
     }
     return cluster
   }

@@ -55,6 +55,7 @@ struct Solo {
     let source = Cast.endpoints[Int(choice & 7)]
     let bytes = choice & 0x78 == 0x78 ? forger.rawDatagram() : forger.datagram()
     let isUnknownSender = choice & 7 >= 6 && !knows(source)
+    if choice & 7 != 7 { subject.admitSender(of: bytes, at: source) }
     subject.receive(bytes, from: source, now: now)
     guard isUnknownSender else { return }
     let size = subject.outbox.reduce(0) { $0 + ($1.target == source ? $1.bytes.count : 0) }

@@ -78,6 +78,12 @@ struct Subject {
 
   // MARK: Inputs
 
+  /// Admits the sender of a packet, as its introduction would.
+  mutating func admitSender(of bytes: [UInt8], at source: Endpoint) {
+    guard let sender = PacketHeader.sender(of: bytes.span) else { return }
+    _ = engine.review(Introduction(flags: .vouches), of: sender, at: source)
+  }
+
   mutating func receive(_ bytes: [UInt8], from source: Endpoint, now: Instant) {
     guard isAlone else {
       // The engines parse each other's packets, and their drop counters reveal malformed ones.

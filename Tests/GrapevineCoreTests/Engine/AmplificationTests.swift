@@ -96,7 +96,7 @@ private struct Scene {
       var delta: [UInt8] = [0]
       delta += Self.section(index, status, age: isLive ? 0 : 59_999, entryCount: isLive ? 20 : 0)
       let peer = FakePeer(id: Self.identity(index))
-      engine.receive(peer.packet(.delta, delta).span, from: Self.endpoint(index), now: now)
+      engine.hear(peer.packet(.delta, delta), from: Self.endpoint(index), now: now)
     }
     now = now + .seconds(1)
     engine.advance(to: now)
@@ -321,7 +321,7 @@ extension Scene {
     withLater isPatient: Bool = false
   ) -> Int {
     var engine = engine
-    engine.receive(packet.span, from: source, now: now)
+    engine.hear(packet, from: source, now: now)
     var size = bytes(&engine, to: source).reduce(0) { $0 + $1.count }
     let actions = engine.streamActions()
     let opened = actions.count { if case .open(_, source) = $0 { true } else { false } }
@@ -337,7 +337,7 @@ extension Scene {
 
   func packets(after packet: [UInt8]) -> [[UInt8]] {
     var engine = engine
-    engine.receive(packet.span, from: Self.source, now: now)
+    engine.hear(packet, from: Self.source, now: now)
     return bytes(&engine, to: Self.source)
   }
 

@@ -27,7 +27,7 @@ struct NameTests {
     }
     for port in 1...20 as ClosedRange<UInt16> {
       let source = Endpoint(ipv4: 0x0B00_0001, port: port)
-      pump.engines[node].receive(packet.span, from: source, now: pump.now)
+      pump.engines[node].hear(packet, from: source, now: pump.now)
       pump.settle()
     }
     #expect(pump.engines[node].metrics.drops[.fromSelf] == 20)

@@ -66,7 +66,7 @@ import Testing
     if wasTwin {
       let left = Stage.section(of: pump.engines[holder].localID, 0, MemberStatus(state: .left))
       let packet = FakePeer().packet(.delta, [0] + left)
-      pump.engines[newcomer].receive(packet.span, from: FakePeer.endpoint, now: pump.now)
+      pump.engines[newcomer].hear(packet, from: FakePeer.endpoint, now: pump.now)
     }
     #expect(pump.engines[newcomer].localID.generation == 6)
     pump.engines[newcomer].addSeeds([pump.engines[0].localEndpoint], now: pump.now)
@@ -89,7 +89,7 @@ import Testing
     // The duplicate learns of one member, whose digests then list the holder's version.
     let section = FakePeer.section(of: pump.engines[0].localID, at: pump.engines[0].localEndpoint)
     let packet = FakePeer().packet(.delta, [0] + section)
-    pump.engines[twin].receive(packet.span, from: FakePeer.endpoint, now: pump.now)
+    pump.engines[twin].hear(packet, from: FakePeer.endpoint, now: pump.now)
     // A ping would reveal the holder's address.
     pump.isLost = { $0.to == twin && $0.kind == .ping }
     for _ in 0..<2_000 where pump.engines[twin].localID.generation == 5 {
@@ -108,7 +108,7 @@ import Testing
     let twin = pump.add("name", generation: 5)
     func tell(_ engine: Int, _ section: [UInt8]) {
       let packet = FakePeer().packet(.delta, [0] + section)
-      pump.engines[engine].receive(packet.span, from: FakePeer.endpoint, now: pump.now)
+      pump.engines[engine].hear(packet, from: FakePeer.endpoint, now: pump.now)
     }
     var foreign: [UInt8] = []
     let head = Section.begin(pump.engines[holder].ownKey, in: &foreign)
@@ -154,7 +154,7 @@ import Testing
     let other = pump.engines[later]
     let section = FakePeer.section(of: other.localID, at: other.localEndpoint)
     let packet = FakePeer().packet(.delta, [0] + section)
-    pump.engines[node].receive(packet.span, from: FakePeer.endpoint, now: pump.now)
+    pump.engines[node].hear(packet, from: FakePeer.endpoint, now: pump.now)
     pump.run(for: .seconds(3))
     #expect(pump.engines[node].isActive && pump.engines[node].localID.generation == 10)
     #expect(!pump.events[later].contains { if case .member = $0 { true } else { false } })
@@ -167,11 +167,11 @@ import Testing
     pump.silent.insert(FakePeer.endpoint)
     let section = FakePeer.section(of: FakePeer().id, at: FakePeer.endpoint)
     let delta = FakePeer().packet(.delta, [0] + section)
-    pump.engines[twin].receive(delta.span, from: FakePeer.endpoint, now: pump.now)
+    pump.engines[twin].hear(delta, from: FakePeer.endpoint, now: pump.now)
     var body: [UInt8] = []
     Heartbeat(fingerprint: 1, memberCount: 1_000, isScheduled: true).write(to: &body)
     let heartbeat = FakePeer(id: pump.engines[0].localID).packet(.heartbeat, body)
-    pump.engines[twin].receive(heartbeat.span, from: pump.engines[0].localEndpoint, now: pump.now)
+    pump.engines[twin].hear(heartbeat, from: pump.engines[0].localEndpoint, now: pump.now)
     pump.carriesDatagrams = false
     pump.leave(twin)
     #expect(pump.engines[0].metrics.streamsRefused == 1)

@@ -85,7 +85,7 @@ struct OwnerStateTests {
     bytes.append(Delta.Flags.final.rawValue)
     bytes += HandMadeSection(base: 1, end: 2, entries: [Samples.entry("a", "2", at: 2)])
       .bytes(MemberKey(id))
-    engine.receive(bytes.span, from: Samples.endpoint, now: .zero)
+    engine.hear(bytes, from: Samples.endpoint, now: .zero)
     engine.checkInvariants()
     let member = engine.localMember(now: .zero)
     #expect(member.entries.map(\.text) == ["1"] && member.version == 1)

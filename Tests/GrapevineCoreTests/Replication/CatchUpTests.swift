@@ -13,7 +13,7 @@ import Testing
   private mutating func learn(_ count: Int) {
     let names = (0..<count).map { "member-\(engine.memberCount + $0)" }
     let sections = names.flatMap { FakePeer.section(of: MemberID(name: $0, generation: 1)) }
-    engine.receive(stranger.packet(.delta, [0] + sections).span, from: FakePeer.endpoint, now: now)
+    engine.hear(stranger.packet(.delta, [0] + sections), from: FakePeer.endpoint, now: now)
     _ = engine.packets()
   }
 
@@ -27,7 +27,7 @@ import Testing
     let peer = FakePeer(id: MemberID(name: name, generation: 1))
     var body: [UInt8] = []
     Heartbeat(fingerprint: 1, memberCount: count, isScheduled: true).write(to: &body)
-    engine.receive(peer.packet(.heartbeat, body).span, from: source, now: now)
+    engine.hear(peer.packet(.heartbeat, body), from: source, now: now)
     var streamCount = 0
     while let action = engine.nextStreamAction() {
       guard case .open(let id, let target) = action else { continue }

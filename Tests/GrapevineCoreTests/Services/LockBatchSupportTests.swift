@@ -32,7 +32,7 @@ struct LockBatchSupportTests {
     var body: [UInt8] = []
     Inquiry.write(Inquiry.Request.locks(LockBatch(pauseLimit: 0, items: [claim])), 1, to: &body)
     let packet = FakePeer(id: MemberID(name: "seed", generation: 1)).packet(.request, body)
-    engine.receive(packet.span, from: Stage.endpoint(0), now: .zero)
+    engine.hear(packet, from: Stage.endpoint(0), now: .zero)
     var bytes: [UInt8] = []
     _ = engine.nextDatagram(into: &bytes)
     var reader = WireReader(PacketHeader.size..<bytes.count)

@@ -28,6 +28,18 @@ struct ProblemListTests {
     #expect(run(.lasting, at: [5, 6]) == ([5, 6], Array(5..<100)))
   }
 
+  @Test func `packets keep a refusal listed only while the host also tries to join`() {
+    var (list, listed): (ProblemList, [Int]) = (ProblemList(), [])
+    for second in 0..<200 {
+      let (now, course) = (Instant.zero + .seconds(second), ProblemList.Course.prolonging)
+      _ = list.takeEnded(now: now)
+      let problem = Problem(.label, cause: "")
+      _ = list.record(problem, as: .init(.label), second == 70 ? .repeated : course, now: now)
+      if !list.problems(at: now).isEmpty { listed.append(second) }
+    }
+    #expect(listed == Array(71..<134))
+  }
+
   @Test func `made-up senders push out no other problem, and leave nothing behind`() {
     var list = ProblemList()
     for kind: Problem.Kind in [.refused, .handler] {

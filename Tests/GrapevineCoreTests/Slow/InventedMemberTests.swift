@@ -14,7 +14,7 @@ import Testing
       let ids = (first..<first + 10).map { MemberID(name: "invented-\($0)", generation: 1) }
       let sections = ids.flatMap { FakePeer.section(of: $0) }
       let packet = FakePeer(id: ids[0]).packet(.delta, [0] + sections)
-      pump.engines[0].receive(packet.span, from: FakePeer.endpoint, now: pump.now)
+      pump.engines[0].hear(packet, from: FakePeer.endpoint, now: pump.now)
     }
     #expect(pump.engines[0].memberCount == 1_603)
 

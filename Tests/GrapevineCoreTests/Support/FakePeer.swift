@@ -81,8 +81,16 @@ extension Engine {
 
   static var start: Instant { Instant(nanoseconds: 1_000_000_000_000) }
 
-  mutating func hear(_ packet: [UInt8], now: Instant = Self.start) {
-    receive(packet.span, from: FakePeer.endpoint, now: now)
+  /// Receives a packet whose sender has already introduced itself.
+  mutating func hear(
+    _ packet: [UInt8],
+    from source: Endpoint = FakePeer.endpoint,
+    now: Instant = Self.start
+  ) {
+    if let sender = PacketHeader.sender(of: packet.span) {
+      _ = review(Introduction(flags: .vouches), of: sender, at: source)
+    }
+    receive(packet.span, from: source, now: now)
   }
 
   mutating func hear(_ stream: StreamID, _ bytes: [UInt8], now: Instant = Self.start) {

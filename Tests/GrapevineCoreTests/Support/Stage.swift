@@ -65,8 +65,8 @@ struct Stage {
       let stranger = FakePeer(id: MemberID(name: "member-\(index)", generation: 1))
       members.append(stranger)
       let section = Self.section(of: stranger.id, index, MemberStatus())
-      engine.receive(
-        (stranger.packet(.delta, [0] + section)).span,
+      engine.hear(
+        stranger.packet(.delta, [0] + section),
         from: Self.endpoint(index),
         now: now
       )
@@ -124,7 +124,7 @@ struct Stage {
       }
       while let answer = delayedAnswers.first, answer.at <= now {
         delayedAnswers.removeFirst()
-        engine.receive(answer.bytes.span, from: answer.source, now: now)
+        engine.hear(answer.bytes, from: answer.source, now: now)
       }
       engine.advance(to: now)
       precondition(engine.nextDeadline > now, "a deadline in the past")
@@ -160,7 +160,7 @@ struct Stage {
 
   /// Delivers a packet from a non-member.
   mutating func hear(_ packet: [UInt8]) {
-    engine.receive(packet.span, from: FakePeer.endpoint, now: now)
+    engine.hear(packet, from: FakePeer.endpoint, now: now)
     collect()
   }
 
@@ -177,7 +177,7 @@ struct Stage {
   mutating func send(_ index: Int, _ kind: PacketKind, _ body: [UInt8]) {
     let packet = members[index].packet(kind, body)
     heardAt[index] = now
-    engine.receive(packet.span, from: Self.endpoint(index), now: now)
+    engine.hear(packet, from: Self.endpoint(index), now: now)
     collect()
   }
 
@@ -255,7 +255,7 @@ struct Stage {
     guard answerDelay == .zero else {
       return delayedAnswers.append((now.advanced(by: answerDelay), packet, target))
     }
-    engine.receive(packet.span, from: target, now: now)
+    engine.hear(packet, from: target, now: now)
   }
 
   private mutating func handleStream(_ stream: StreamID, to target: Endpoint) {

@@ -118,7 +118,7 @@ import Testing
     let warnings = sink.records.filter {
       $0.level == .warning && $0.fields.last?.name != "duration"
     }
-    #expect(warnings.map(\.fields.last?.value) == ["127.0.0.1"])
+    #expect(warnings.map { $0.fields.first { $0.name == "sender" }?.value } == ["127.0.0.1"])
     #expect(sink.records.first?.fields.last?.value == "require")
     #expect(plain.memberCount == 1)
   }

@@ -25,6 +25,7 @@ func makeMortalNode(
   configuration.gossip.interval = .milliseconds(30)
   configuration.gossip.streamTimeout = .seconds(2)
   configuration.logSink = nil
+  configuration.trustsNetwork = true
   adjust(&configuration)
   return try Node(configuration)
 }

@@ -36,6 +36,7 @@ class Lab:
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="lab-"))
         self.hosts = list(range(1, count + 1))
         self.processes, self.entries = [], {}
+        self.variables = {"GRAPEVINE_TRUST_NETWORK": "1"} if count else {}
         self.silence, _ = os.pipe()
         atexit.register(self.close)
         signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
@@ -59,7 +60,7 @@ class Lab:
                        input="\n".join(lines) + "\n")
 
     def start(self, host, words, **files):
-        variables = {"PATH": os.environ["PATH"], "HOST": str(host)}
+        variables = {"PATH": os.environ["PATH"], "HOST": str(host), **self.variables}
         files.setdefault("stdin", self.silence)
         process = subprocess.Popen(self.entries.get(host, []) + words, env=variables,
                                    start_new_session=True, **files)

@@ -47,6 +47,8 @@ class Workload:
         self.logs = collections.defaultdict(list)
         self.pods = {}
         cluster.run("create", "namespace", self.namespace)
+        self.run("create", "secret", "generic", "grapevine",
+                 f"--from-literal=cluster.key={os.urandom(32).hex()}")
         self.name = self.run("apply", "-o", "name", "-f", f"docs/kubernetes/{manifest}.yaml").split()[-1]
 
     def run(self, *arguments):

@@ -42,7 +42,7 @@ extension Benchmark {
     let node = try makeIdleNode()
     let packet = Sample.introduction(1..<1_000, version: 1)
     node.runtime.withEngine { engine, now in
-      engine.receive(packet.span, from: Sample.endpoint(1), now: now)
+      engine.receiveFromPeer(packet, at: Sample.endpoint(1), now: now)
     }
     guard node.memberCount == 1_000 else {
       throw CommandError("a node knows \(node.memberCount) of 1000 members")

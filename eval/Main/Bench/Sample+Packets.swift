@@ -80,7 +80,7 @@ extension Sample {
     let others = (0..<memberCount).lazy.filter { $0 != index }
     if memberCount > 1 {
       let packet = introduction(others, version: version)
-      engine.receive(packet.span, from: endpoint(index == 0 ? 1 : 0), now: startTime)
+      engine.receiveFromPeer(packet, at: endpoint(index == 0 ? 1 : 0), now: startTime)
     }
     var bytes: [UInt8] = []
     _ = drain(&engine, into: &bytes)
@@ -113,5 +113,15 @@ extension Sample {
     }
     while engine.nextEvent() != nil {}
     return count
+  }
+}
+
+extension Engine {
+  /// Receives a packet whose sender has already introduced itself.
+  mutating func receiveFromPeer(_ packet: [UInt8], at source: Endpoint, now: Instant) {
+    if let sender = PacketHeader.sender(of: packet.span) {
+      _ = review(Introduction(flags: .vouches), of: sender, at: source)
+    }
+    receive(packet.span, from: source, now: now)
   }
 }

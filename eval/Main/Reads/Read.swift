@@ -66,7 +66,7 @@ enum Read: String, CaseIterable {
   private static func deliver(_ packet: [UInt8], to node: Node) {
     node.runtime.withEngine { engine, now in
       engine.reportsEntries = false
-      engine.receive(packet.span, from: Sample.endpoint(1), now: now)
+      engine.receiveFromPeer(packet, at: Sample.endpoint(1), now: now)
     }
   }
 

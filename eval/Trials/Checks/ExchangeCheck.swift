@@ -262,8 +262,10 @@ extension ExchangeCheck {
       case .heartbeat: heartbeats + load.seedCallLimit
       case .push: load.newPushCount * push
       // Pings go to silent members, suspects that must be notified, holders of contested names, and
-      // a few members whose reachability is being tested.
-      case .ping: load.observedCount + load.suspectedCount + load.takeoverCount + 2 * challenges + 2
+      // a few members whose reachability is being tested. Observers are told a new cluster ID.
+      case .ping:
+        load.observedCount + load.suspectedCount + load.takeoverCount + 2 * challenges + 2
+          + observerCount
       case .pingRequest: relays + load.takeoverCount * relayCount
       // Each request may also be sent through relays.
       case .request:
@@ -300,6 +302,8 @@ extension ExchangeCheck {
       // If a member sends from an unexpected address, the node pings both the new and the known
       // address.
       case (.heartbeat, .ping): 2
+      // An unknown sender is asked to introduce itself, and gets a heartbeat if it is admitted.
+      case (.request, .ping), (.ack, .heartbeat): 1
       // A relayed ack is forwarded. A member that refuted its tombstone is asked for its state.
       case (.ack, .ack), (.ack, .digest), (.ack, .ping): 1
       default: 0

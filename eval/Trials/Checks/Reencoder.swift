@@ -47,7 +47,12 @@ package struct Reencoder {
     case .ping, .ack:
       let ping = try Ping.read(bytes, &reader)
       ping.writeHeader(to: &output)
-      if let section = ping.section { try copy(section) }
+      guard let section = ping.section else { break }
+      // The section's fields follow its key and its length.
+      let fields = output.count + 11
+      try copy(section)
+      ping.introduction?.write(to: &output)
+      Section.end(fields, in: &output)
     case .pingRequest: try PingRequest.read(bytes, &reader).write(to: &output)
     case .request:
       let (sequence, request) = try Inquiry.readRequest(bytes, &reader)

@@ -50,13 +50,23 @@ extension NodeLog {
       logs ? .warning : .debug,
       "no other node answers: this node is alone and keeps trying",
       ["addresses": addresses.joined(separator: "; ")]
-    ) { engine, _ in !engine.hasPeers(atLeast: 1) || engine.searchObstacle != nil }
+    ) { engine, _ in engine.isAlone }
   }
 
   /// Lists and logs a host whose packet or stream was refused, without waking the sink.
   func recordRefusal(_ kind: RefusedInput, _ reason: String, from host: String, count: Int) {
+    // Another cluster goes on sending packets to an address that one of its members once had.
+    let faults: [SealFault] = [.replayed, .senderMismatch, .malformed]
+    let isIncident = kind == .stream || faults.contains { $0.rawValue == reason }
     let problem =
       switch reason {
+      case "otherHost":
+        Problem(
+          .refused,
+          host,
+          cause: "the host is refused: this node admits only its own",
+          cure: "if the host belongs here, \(JoinFailure.ownHostCure)"
+        )
       case "wrongLabel": Problem(.label, host, cause: "the host is refused: it has another label")
       case SealFault.badTag.rawValue:
         Problem(
@@ -78,8 +88,14 @@ extension NodeLog {
           cure: "look for another program there, or a network that copies or alters packets"
         )
       }
-    guard problems.record(problem, variant: reason, .repeated) else { return }
-    append(.warning, "refused a \(kind)", ["reason": reason, "count": "\(count)", "sender": host])
+    guard problems.record(problem, variant: reason, isIncident ? .repeated : .prolonging) else {
+      return
+    }
+    append(
+      .warning,
+      "refused a \(kind)",
+      ["reason": reason, "count": "\(count)", "sender": host, "fix": problem.cure]
+    )
   }
 
   /// Brings the list up to date with the engine; call this under the engine's lock.
@@ -88,12 +104,11 @@ extension NodeLog {
   func review(_ engine: inout Engine, now: Instant) -> Bool {
     let (strangers, suspected) = (engine.takeStrangers(), engine.suspectedProblems)
     for stranger in strangers {
-      let reason: GossipMetrics.DropReason = stranger.isEncrypted ? .sealed : .wrongLabel
       recordRefusal(
-        .packet,
-        "\(reason)",
+        stranger.isDial ? .stream : .packet,
+        "\(stranger.reason)",
         from: stranger.host.address,
-        count: engine.metrics.drops[reason]
+        count: engine.metrics.drops[stranger.reason]
       )
     }
     for problem in suspected where problems.record(problem, .settled) {

@@ -12,6 +12,7 @@ extension Node.Configuration {
     delegate: NodeHub,
     sealing: NodeSealing?
   ) throws(NodeError) -> NodeRuntime {
+    let host = try restrictedHost(resolver: loop.resolver)
     func makeBoundRuntime(to endpoint: Endpoint) throws -> NodeRuntime {
       try NodeRuntime(
         bind: endpoint,
@@ -25,7 +26,7 @@ extension Node.Configuration {
         sealing: sealing,
         advertise: advertisedEndpoint,
         addressSelector: addressSelector,
-        makeEngine: { try makeEngine(for: id, at: $0, sealing) }
+        makeEngine: { try makeEngine(for: id, at: $0, sealing, host) }
       )
     }
     do {
@@ -84,7 +85,8 @@ extension Node.Configuration {
   private func makeEngine(
     for id: MemberID,
     at endpoint: Endpoint,
-    _ sealing: NodeSealing?
+    _ sealing: NodeSealing?,
+    _ host: OwnHost?
   ) throws(StateError) -> Engine {
     var gossip = gossip
     if sealing != nil { gossip.maximumPacketSize -= Seal.packetOverhead }
@@ -101,6 +103,7 @@ extension Node.Configuration {
       now: now
     )
     if let sealing { try engine.publish(sealing.published, now: now) }
+    if let host { engine.admitOnly(host.contains) }
     return engine
   }
 

@@ -105,6 +105,12 @@ extension Node {
     /// it.
     public var sealingMode = SealingMode.require
 
+    /// Whether a node without a ``sealer`` or a ``dialer`` admits other hosts.
+    ///
+    /// Any host that reaches the port can then read all keys, and ask all questions. The variable
+    /// `GRAPEVINE_TRUST_NETWORK=1` has the same effect.
+    public var trustsNetwork: Bool = false
+
     /// Controls access to the status page for browsers, `grapevine`, Prometheus and health probes.
     public var statusPage = StatusPage.off
 

@@ -139,7 +139,10 @@ extension SealedStream {
     while offset < bytes.count {
       switch state {
       case .undecided where incoming.isEmpty && bytes[offset] != SealHead.magic:
-        guard sealing.mode != .require else { throw .plain }
+        guard sealing.mode != .require else {
+          // Keys wouldn't help another kind of client, such as an HTTPS probe.
+          throw bytes[offset] == FrameKind.hello.rawValue ? .plain : .malformed
+        }
         state = .plain
         answers += pendingFrames
         pendingFrames = []

@@ -25,6 +25,12 @@ public enum JoinFailure: Error, Sendable, Hashable {
   case notGrapevine
   /// The other node belongs to a cluster with another label.
   case wrongLabel
+  /// The other node belongs to an unrelated cluster, and has only taken over a seed's address.
+  case otherCluster
+  /// The address or its cluster is on another host, and this node admits only its own.
+  case untrustedNetwork
+  /// The other node admits only its own host.
+  case untrustedHost
   /// The two nodes have no protocol version in common.
   case versionMismatch(lowest: Int, highest: Int)
   /// One of the two nodes has no capacity for the join.
@@ -41,6 +47,14 @@ public enum JoinFailure: Error, Sendable, Hashable {
 extension JoinFailure {
   /// Whether no process has answered.
   package var isNoResponse: Bool { [.refused, .unreachable, .timedOut, .closed].contains(self) }
+
+  /// The two ways to admit other hosts.
+  package static var ownHostCure: String {
+    "give all nodes an encryption key (sealer, --key-file), or declare the network trusted "
+      + "(trustsNetwork, --trust-network, GRAPEVINE_TRUST_NETWORK=1)"
+  }
+
+  package static var ownHostRule: String { "admits only its own host: \(ownHostCure)" }
 }
 
 extension JoinFailure: CustomStringConvertible {
@@ -53,6 +67,9 @@ extension JoinFailure: CustomStringConvertible {
     case .interrupted: "the connection broke off"
     case .notGrapevine: "what answers there does not speak this protocol"
     case .wrongLabel: "it belongs to a cluster with another label"
+    case .otherCluster: "a node of another cluster has the address now"
+    case .untrustedNetwork: "it leads to another host, and this node \(Self.ownHostRule)"
+    case .untrustedHost: "the node there \(Self.ownHostRule)"
     case .versionMismatch(let lowest, let highest):
       "it speaks protocol versions \(lowest) to \(highest)"
     case .busy: "it is too busy, or this node joins too many at a time"

@@ -61,6 +61,7 @@ package enum Mutation: String, CaseIterable, Sendable {
   case rosterStaysPrivate = "roster-stays-private"
   case rosterDropsEpoch = "roster-drops-epoch"
   case seedsMayBeSilent = "seeds-may-be-silent"
+  case admitStrangers = "admit-strangers"
   case messageWaitsForSlowest = "message-waits-for-slowest"
   case messageIgnoresCongestion = "message-ignores-congestion"
   case serviceShedsSlowCalls = "service-sheds-slow-calls"
@@ -151,6 +152,7 @@ package enum Mutation: String, CaseIterable, Sendable {
     case .rosterFoundsAtOnce: "a roster is founded again while its leases may run"
     case .rosterStaysPrivate: "only voters and the members of rings know the roster"
     case .rosterDropsEpoch: "a node ignores the voters' highest epoch"
+    case .admitStrangers: "a node admits whoever has a former member's address"
     case .seedsMayBeSilent: "a node founds a cluster although most seeds are silent"
     default: rawValue
     }

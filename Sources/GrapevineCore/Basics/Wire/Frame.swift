@@ -98,6 +98,7 @@ package struct Hello: Sendable {
 /// The reason a stream is refused; the raw values are the wire codes.
 package enum RefusalCode: UInt8, Sendable, CaseIterable {
   case busy = 1
+  /// An ``Exclusion`` may follow.
   case wrongLabel = 2
   /// Followed by the lowest and highest supported protocol version.
   case versionMismatch = 3
@@ -106,6 +107,15 @@ package enum RefusalCode: UInt8, Sendable, CaseIterable {
   /// A section with that member's identity and status follows.
   case nameHeld = 4
   case closing = 5
+}
+
+/// Why a node whose label is right may not join; the raw values are the wire codes.
+package enum Exclusion: UInt8, Sendable {
+  case otherCluster = 1
+  case otherHost = 2
+
+  /// The payload of the refusal.
+  var refusal: [UInt8] { [RefusalCode.wrongLabel.rawValue, rawValue] }
 }
 
 /// Reassembles a stream's bytes into messages, buffering at most one message of the maximum size.

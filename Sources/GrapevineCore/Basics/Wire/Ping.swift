@@ -13,6 +13,7 @@ package struct Ping: Sendable {
   package var target: MemberKey
   /// A claim about the target, included so that the target can refute it.
   package var section: Section?
+  package var introduction: Introduction?
 
   package init(sequence: SequenceNumber, target: MemberKey, section: Section? = nil) {
     self.sequence = sequence
@@ -34,6 +35,7 @@ package struct Ping: Sendable {
     let target = MemberKey(rawValue: try reader.fixed(bytes, size: 8))
     var ping = Ping(sequence: sequence, target: target)
     guard !reader.isAtEnd else { return ping }
+    ping.introduction = try Introduction.find(bytes, inSectionAt: reader)
     let section = try Section.read(bytes, &reader)
     guard reader.isAtEnd, section.key == target else { throw .malformed }
     ping.section = section

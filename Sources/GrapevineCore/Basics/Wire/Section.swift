@@ -68,6 +68,8 @@ package struct Section: Sendable {
     package static let longPiece: UInt8 = 14
     package static let wantsHints: UInt8 = 15
     package static let isolation: UInt8 = 16
+    /// See ``Introduction``.
+    package static let introduction: UInt8 = 17
   }
 
   package static let completeFlag: UInt8 = 1

@@ -8,7 +8,7 @@ struct JoinAttempt: Sendable {
   private(set) var hasReachedSelf: Bool = false
   /// The host name whose look-up is running.
   private var awaitedName: PeerAddress?
-  private var dials: [Dial] = []
+  private(set) var dials: [Dial] = []
 
   init(_ text: String) { self.text = text }
 

@@ -69,6 +69,10 @@ struct JoinCall: Sendable {
   /// Whether the call has ended, and so have all its attempts.
   var isOver: Bool { hasFinished && !targets.contains(where: \.attempt.isRunning) }
 
+  func isExplicit(_ dial: Dial) -> Bool {
+    mode == .once && targets.contains { $0.attempt.dials.contains(dial) }
+  }
+
   var nextDue: Instant {
     let due = targets.reduce(Instant.never) { min($0, $1.nextDue) }
     if !hasFinished, case .pending(let until, _) = acceptance { return min(due, until) }
@@ -110,6 +114,14 @@ extension JoinCall {
   ) {
     guard !hasFinished else { return }
     guard mode == .once || node.phase == .active else { return cancel(&steps, &node) }
+    // Neither a retry nor another address helps a node that needs other hosts.
+    let untrusted = attempts.flatMap(\.failures).filter {
+      $0.reason == .notJoined(.untrustedNetwork)
+    }
+    guard untrusted.isEmpty else {
+      stopTrying(&steps)
+      return finish(.failed(untrusted), &node)
+    }
     for index in targets.indices where node.clock >= targets[index].nextDue {
       var target = targets[index]
       if target.phase == .trying {

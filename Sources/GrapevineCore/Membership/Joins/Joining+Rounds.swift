@@ -67,7 +67,7 @@ extension Joining {
     if isMissing || !seeds.isComplete { bringRoundForward(node) }
   }
 
-  private mutating func bringRoundForward(_ node: LocalNode) {
+  mutating func bringRoundForward(_ node: LocalNode) {
     guard rounds.dueAt < .never, let endedAt = rounds.endedAt else { return }
     rounds.dueAt = min(rounds.dueAt, max(node.clock, endedAt + shortestInterval(node) * 2))
     dueAt = min(dueAt, rounds.dueAt)
@@ -124,8 +124,10 @@ extension Joining {
     contact.failure = outcome.failure(of: dial.endpoint.description, at: dial.endpoint)
     if outcome == .isSelf { contact.skippedUntil = node.clock + rounds.interval }
     guard let failure = contact.failure, outcome != .failed(.closed) else { return }
-    // Warn once about another label, or the node would stay alone with no explanation.
-    let isWarning = outcome == .failed(.wrongLabel) && !exchange(&contact.hasWarned, with: true)
+    // Warn once about an exclusion, or the node would stay alone with no explanation.
+    let exclusions: [JoinFailure] = [.wrongLabel, .otherCluster, .untrustedNetwork, .untrustedHost]
+    let isWarning =
+      exclusions.contains { outcome == .failed($0) } && !exchange(&contact.hasWarned, with: true)
     node.emit(.joining(.logFailure(failure, isWarning: isWarning)))
   }
 

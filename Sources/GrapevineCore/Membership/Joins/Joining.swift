@@ -34,6 +34,9 @@ struct Joining: Sendable {
     hadPeer && node.livePeerCount == 0 ? node.clock : dueAt
   }
 
+  /// Returns whether the program has asked for a dial by calling `join`.
+  func isExplicit(_ dial: Dial) -> Bool { calls.contains { $0.isExplicit(dial) } }
+
   /// The port of an address that has none.
   func defaultPort(_ node: LocalNode) -> UInt16 { (seeds.bound ?? node.endpoint).port }
 }

@@ -9,8 +9,9 @@ struct Joins: Sendable {
     pending.firstIndex { $0.ticket == ticket }
   }
 
-  mutating func begin(_ ticket: JoinTicket, _ target: Endpoint, _ node: inout LocalNode) {
-    pending.append(PendingJoin(ticket: ticket, endpoint: target, dueAt: node.clock))
+  mutating func begin(_ dial: Dial, mergesClusters: Bool, _ node: inout LocalNode) {
+    pending.append(PendingJoin(ticket: dial.ticket, endpoint: dial.endpoint, dueAt: node.clock))
+    pending[pending.count - 1].mergesClusters = mergesClusters
     advance(&node)
   }
 
@@ -155,6 +156,8 @@ struct PendingJoin: Sendable {
   var dueAt: Instant
   /// Whether the join is waiting for a conflict over this node's name to be resolved.
   var isSuspended = false
+  /// Whether the peer must admit this node, whatever cluster it is in.
+  var mergesClusters: Bool = false
   /// How often the join lost its stream to another join because the peer didn't answer.
   var preemptionCount = 0
   /// When an unanswered attempt may be preempted.

@@ -43,6 +43,8 @@ struct SeedSearch: Sendable {
     if heedsRefusals || node.livePeerCount == 0, others.contains(where: { $0?.isRefusal == true }) {
       return .refused
     }
+    // The seed may be wrong about that, and its cluster may have a leader.
+    if others.contains(.failed(.otherCluster)) { return .refused }
     if isolations(node).contains(.blocked) { return .blockedPeer }
     if others.contains(nil) { return .untried }
     guard seeds.isComplete else { return .unresolved }

@@ -45,6 +45,10 @@ package struct LostMembers: Sendable {
 
   var addresses: [Address] { seniors + juniors }
 
+  func name(at endpoint: Endpoint) -> String? {
+    (juniors.last { $0.endpoint == endpoint } ?? seniors.last { $0.endpoint == endpoint })?.name
+  }
+
   package func isSenior(_ key: MemberKey) -> Bool { seniorKeys.contains(key) }
 
   /// Records a new or returning member.

@@ -41,6 +41,10 @@ package struct MemberTombstones: Sendable {
 
   package func find(_ key: MemberKey) -> Tombstone? { tombstones[key] }
 
+  func contains(at endpoint: Endpoint) -> Bool {
+    tombstones.contains { $0.value.endpoint == endpoint }
+  }
+
   package mutating func add(_ record: MemberRecord, isReplaced: Bool, now: Instant) {
     var status = record.status
     // Mark a replaced instance as down even if some nodes still list it as alive: the later

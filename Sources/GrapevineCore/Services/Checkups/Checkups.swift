@@ -5,7 +5,7 @@ struct Checkups: Sendable {
   var crashes: Crashes = Crashes()
   /// The running checkup, and the last complete one.
   private var runs: [Checkup] = []
-  /// The hosts of other clusters that have sent packets since the driver last took this list.
+  /// The hosts that were refused since the driver last took this list.
   var strangers: [Stranger] = []
   private(set) var nextDue: Instant = .never
 
@@ -81,17 +81,26 @@ struct Checkups: Sendable {
     reporter.test?.update(pathTo: peer) { $0.carriesStreams = true }
   }
 
-  mutating func recordDrop(_ error: MalformedDatagram, from source: Endpoint) {
+  mutating func recordDrop(_ error: MalformedDatagram, from source: Endpoint, isDial: Bool) {
     guard error == .wrongLabel || error == .sealed else { return }
-    let stranger = Stranger(host: source.with(port: 0), isEncrypted: error == .sealed)
+    record(Stranger(source, error.reason, isDial: isDial))
+  }
+
+  mutating func record(_ stranger: Stranger) {
     if strangers.count < ProblemList.refusalLimit, !strangers.contains(stranger) {
       strangers.append(stranger)
     }
   }
 }
 
-/// A host whose packets have another label, or are encrypted although this node has no keys.
+/// A host that was refused for its label, its encryption or its address.
 package struct Stranger: Sendable, Hashable {
   package let host: Endpoint
-  package let isEncrypted: Bool
+  package let reason: GossipMetrics.DropReason
+  /// Whether it has tried to join; packets alone may be meant for a former owner of the address.
+  package let isDial: Bool
+
+  init(_ source: Endpoint, _ reason: GossipMetrics.DropReason, isDial: Bool) {
+    (host, self.reason, self.isDial) = (source.with(port: 0), reason, isDial)
+  }
 }

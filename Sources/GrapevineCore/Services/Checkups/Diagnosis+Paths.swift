@@ -60,6 +60,9 @@ extension Diagnosis {
     return usable.flatMap { source in
       (entries[source].report?.paths ?? []).compactMap { path in
         guard let target = indices[path.peer], path.pingCount > 0 else { return nil }
+        // Encryption that doesn't match would look like a firewall, and has its own finding.
+        guard entries[source].accepts(entries[target]), entries[target].accepts(entries[source])
+        else { return nil }
         let faults = path.faults
         // A path within a host passes no firewall, so it clears no member.
         if hasSeveralHosts, hosts[source] == hosts[target], faults.isEmpty { return nil }

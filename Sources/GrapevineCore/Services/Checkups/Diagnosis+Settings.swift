@@ -49,6 +49,16 @@ extension Diagnosis {
 }
 
 extension Diagnosis.Entry {
+  /// Returns whether the member's mode and keys let it read the packets of `sender`.
+  func accepts(_ sender: Self) -> Bool {
+    guard let key = sender.sealing, key.mode != .accept else { return sealing?.mode != .require }
+    return sealing?.all.contains(key.primary) == true
+  }
+
+  private var sealing: MemberSealing? {
+    report.map { MemberSealing(text: $0.sealing) } ?? member.sealing
+  }
+
   /// The member's mode and keys; a member that can't answer may have announced them earlier.
   fileprivate var encryption: String? {
     guard let text = report?.sealing ?? member.sealing?.text else { return nil }

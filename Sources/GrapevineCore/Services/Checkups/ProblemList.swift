@@ -21,6 +21,8 @@ package struct ProblemList: Sendable {
     case recurring
     /// The same, but a single incident, or a burst of them, is only logged.
     case repeated
+    /// It is only logged, unless it prolongs a `repeated` problem within `prolongingTime`.
+    case prolonging
     /// Reviews have seen it for `settlingTime`, so it isn't due to a member's start.
     case settled
   }
@@ -33,6 +35,7 @@ package struct ProblemList: Sendable {
     var endsAt: Instant = .zero
     var isListed: Bool = false
     var quietUntil: Instant = .zero
+    var prolongsUntil: Instant = .zero
   }
 
   private var entries: [Entry] = []
@@ -42,6 +45,8 @@ package struct ProblemList: Sendable {
   /// The same for refusals, whose senders anybody can make up.
   package static var refusalLimit: Int { 16 }
   package static var lapse: TimeAmount { .seconds(30) }
+  /// This covers the pause between two dials of a seed.
+  package static var prolongingTime: TimeAmount { .seconds(35) }
   package static var settlingTime: TimeAmount { .seconds(10) }
   /// The time between two log records on a problem's incidents.
   private static var logPause: TimeAmount { .seconds(60) }
@@ -76,13 +81,16 @@ package struct ProblemList: Sendable {
     defer { entries[index] = entry }
     // An incident must not put an end to a problem that lasts.
     guard course != .recurring || entry.endsAt < .never else { return false }
-    if now >= entry.endsAt { entry.beganAt = now }
-    entry.problem = problem
-    let delay =
-      course == .settled ? Self.settlingTime : course == .repeated ? Self.burstLength : .zero
-    entry.isListed = now.since(entry.beganAt) >= delay
-    let hasIncidents = course == .recurring || course == .repeated
-    entry.endsAt = hasIncidents ? now.advanced(by: Self.lapse) : .never
+    let hasIncidents = [.recurring, .repeated, .prolonging].contains(course)
+    if course == .repeated { entry.prolongsUntil = now.advanced(by: Self.prolongingTime) }
+    if course != .prolonging || now < entry.prolongsUntil {
+      if now >= entry.endsAt { entry.beganAt = now }
+      entry.problem = problem
+      let isBursty = course == .repeated || course == .prolonging
+      let delay = course == .settled ? Self.settlingTime : isBursty ? Self.burstLength : .zero
+      entry.isListed = now.since(entry.beganAt) >= delay
+      entry.endsAt = hasIncidents ? now.advanced(by: Self.lapse) : .never
+    }
     guard course != .lasting else { return true }
     guard now >= entry.quietUntil, entry.isListed || hasIncidents else { return false }
     entry.quietUntil = course == .settled ? .never : now.advanced(by: Self.logPause)

@@ -127,7 +127,7 @@ import Testing
   ) -> String? {
     let before = engine.metrics
     let fingerprint = engine.fingerprint
-    engine.receive(bytes.span, from: DatagramCorpus.source, now: Instant(nanoseconds: 1 << 40))
+    engine.hear(bytes, from: DatagramCorpus.source, now: Instant(nanoseconds: 1 << 40))
     let after = engine.metrics
     let isChanged = engine.fingerprint != fingerprint
     let (count, answerCount) = drain(&engine)

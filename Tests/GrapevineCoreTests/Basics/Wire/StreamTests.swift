@@ -1,4 +1,5 @@
 import GrapevineCore
+import TestSupport
 import Testing
 
 /// Fuzzes an engine with corrupted stream data.

@@ -1,4 +1,5 @@
 import GrapevineCore
+import TestSupport
 import Testing
 
 /// Tests how a push is split into branches, for random tables and arcs; `CASES` sets how many.

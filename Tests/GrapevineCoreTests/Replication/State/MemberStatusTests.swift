@@ -1,4 +1,5 @@
 import GrapevineCore
+import TestSupport
 import Testing
 
 struct MemberStatusTests {

@@ -190,7 +190,7 @@ import Testing
   }
 
   /// Checks the figures in ``NodeMetrics/withoutPeers``.
-  @Test func `1,000 members produce about 8,100 samples, or 133 without peers`() async throws {
+  @Test func `1,000 members produce about 8,100 samples, or 134 without peers`() async throws {
     let nodes = try await makeCluster("web-1", "web-2", "web-3", "web-4", "web-5", "web-6")
     // A node observes about three others, and hears of the rest now and then. The rings are random,
     // so one node may observe all five, or none.
@@ -211,7 +211,7 @@ import Testing
     let few = withoutProblems(metrics.withoutPeers.prometheusText())
     let counts = try [all, few].map { try samples($0).count }
     // Each member that has answered a ping adds one more sample.
-    #expect((8_100...9_133).contains(counts[0]) && counts[1] == 133, "\(counts)")
+    #expect((8_100...9_134).contains(counts[0]) && counts[1] == 134, "\(counts)")
     let sizes = [all, few].map(\.utf8.count)
     #expect((370_000...460_000).contains(sizes[0]), "\(sizes)")
     #expect((12_500...13_500).contains(sizes[1]), "\(sizes)")

@@ -68,7 +68,8 @@ extension LabShell {
     let folder = "/proc/\(process.id)"
     let users = isRoot ? [] : ["--user=\(folder)/ns/user", "--preserve-credentials"]
     let mounts = sharesMounts ? ["--mount=\(folder)/ns/mnt"] : []
-    return ["nsenter"] + users + ["--net=\(folder)/root/run/netns/\(host)"] + mounts
+    return ["env", "GRAPEVINE_TRUST_NETWORK=1", "nsenter"] + users
+      + ["--net=\(folder)/root/run/netns/\(host)"] + mounts
   }
 
   private func readOutput(until mark: String, of command: String) throws(NoLab) -> String {

@@ -1,19 +1,18 @@
 import Glibc
-import GrapevineCore
 
 /// The environment variables of a test run: `CASES` and `SEED`, in decimal or as `0x…`, and
 /// `VERBOSE`.
-enum Environment {
+package enum Environment {
   /// Whether passing tests print their measurements.
-  static var isVerbose: Bool { getenv("VERBOSE") != nil }
+  package static var isVerbose: Bool { getenv("VERBOSE") != nil }
 
   /// Prints a test's measurement if ``isVerbose`` is true.
-  static func report(_ figure: String) {
+  package static func report(_ figure: String) {
     if isVerbose { print(figure) }
   }
 
   /// Whether to shorten long tests, as slow debug builds do.
-  static var isBrief: Bool {
+  package static var isBrief: Bool {
     #if DEBUG
       true
     #else
@@ -23,15 +22,15 @@ enum Environment {
 
   /// Returns the number of cases to run: `CASES` if set, otherwise `usual`, or a tenth of it in a
   /// debug build.
-  static func caseCount(usual: Int) -> Int {
+  package static func caseCount(usual: Int) -> Int {
     number(named: "CASES").map { Int($0) } ?? (isBrief ? usual / 10 : usual)
   }
 
   /// The seed of the first case; later cases use consecutive seeds.
-  static var firstSeed: UInt64 { number(named: "SEED") ?? 1 }
+  package static var firstSeed: UInt64 { number(named: "SEED") ?? 1 }
 
   /// Returns the command that reruns only case `index` of the tests that match `filter`.
-  static func replay(case index: Int, filter: String) -> String {
+  package static func replay(case index: Int, filter: String) -> String {
     let seed = String(firstSeed &+ UInt64(index), radix: 16)
     return "SLOW=1 SEED=0x\(seed) CASES=1 swift test --filter \(filter)"
   }
