@@ -22,6 +22,12 @@ import Testing
     #expect(report.detachmentCount == 0 && report.hasConverged)
   }
 
+  @Test(arguments: [20_270_117, 94_200_419])
+  func `a row of distant neighbors detaches nobody`(seed: UInt64) throws {
+    let report = try SurveyTrial(OrdinaryCluster(seed: seed, sizeLimit: 64).onBadDay).run()
+    #expect(report.detachmentCount == 0 && report.hasConverged)
+  }
+
   @Test func `a write to a neighbor doesn't cross to another region`() throws {
     let simulation = try Simulation.formed(size: 8)
     let far = LinkRule(latency: .fixed(.milliseconds(80)))

@@ -37,6 +37,11 @@ package struct LinkEvidence: Sendable {
   /// The neighbors that haven't answered yet.
   var unmeasured: [MemberKey] { paths.filter { $0.roundTrip.base == nil }.map(\.peer) }
 
+  /// The neighbors whose last acks speak against a standing queue.
+  var dissenters: [MemberKey] {
+    standingQueue == nil ? [] : paths.filter { !$0.hasQueue }.map(\.peer)
+  }
+
   /// The round trip to the most distant neighbor, without queues.
   var pathTime: TimeAmount { paths.reduce(.zero) { max($0, $1.roundTrip.base ?? .zero) } }
 

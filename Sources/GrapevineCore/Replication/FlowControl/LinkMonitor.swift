@@ -34,12 +34,13 @@ package struct LinkMonitor: Sendable {
     sizeSincePing += size
     guard sizeSincePing >= Self.sizePerPing, node.clock >= nextPingAt else { return }
     (sizeSincePing, nextPingAt) = (0, node.clock.advanced(by: Self.pingPause))
-    let (neighbors, unmeasured) = (neighbors(node), evidence.unmeasured)
+    // Measure each new neighbor at once, before a queue adds to its base round trip. And don't let
+    // the dissenters wait for their turns, or a row of distant neighbors would pass for a queue.
+    let (neighbors, urgent) = (neighbors(node), evidence.unmeasured + evidence.dissenters)
     cursor = (cursor + 1) % max(1, neighbors.count)
     for (index, peer) in neighbors.enumerated() {
-      // Measure each new neighbor at once, before a queue adds to its base round trip.
-      let isNew = unmeasured.contains(peer) && !pings.contains { $0.peer == peer }
-      guard index == cursor || isNew, let slot = node.members.slot(of: peer) else { continue }
+      let isUrgent = urgent.contains(peer) && !pings.contains { $0.peer == peer }
+      guard index == cursor || isUrgent, let slot = node.members.slot(of: peer) else { continue }
       if pings.count == Self.pingLimit { node.acks.remove(pings.removeFirst().sequence) }
       let sequence = node.expectAck(for: .link)
       node.ping(slot, sequence)
