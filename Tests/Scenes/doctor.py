@@ -111,6 +111,7 @@ def missed_rotation(kind, *steps):
 
 
 def open_key_file():
+    lab.folder.chmod(0o755)
     cluster(lambda host: keys(host, OLD))
     os.chmod(f"key{VICTIM}", 0o644)
     expect("access", lambda: os.chmod(f"key{VICTIM}", 0o640))

@@ -75,11 +75,12 @@ def storm():
 
 @scene
 def wrong_address():
-    node("--json")
+    node("--json", "--trust-network")
     with open("other", "w") as other:
         for name in "bc":
-            start("node", f"--name={name}", "--bind=:0", "--join=:7000", "--json")
-        start("node", "--name=d", "--bind=:0", "--join=:7000", "--advertise=10.0.0.99", stdout=other)
+            start("node", f"--name={name}", "--bind=:0", "--join=:7000", "--json", "--trust-network")
+        start("node", "--name=d", "--bind=:0", "--join=:7000", "--advertise=10.0.0.99",
+              "--trust-network", stdout=other)
     line, *_ = wait_for("the warning", lambda: [
         json.loads(line) for line in text("log").splitlines() if "that it advertises" in line], 60)
     assert (line["event"], line["level"], line["member"]) == ("warning", "error", "d")
