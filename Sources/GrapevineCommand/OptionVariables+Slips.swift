@@ -16,12 +16,14 @@ extension OptionVariables {
 
   /// Throws if the variables show that a node without a key file was meant to have one.
   func requireNoKeySetting() throws {
-    let (name, secrets) = (Self.name(of: "--key-file"), ["KEY", "SECRET", "CRYPT"])
+    let (name, secrets) = (Self.name(of: "--key-file"), ["SECRET", "CRYPT"])
+    let words: [Substring] = ["KEY", "KEYS", "KEYFILE", "KEYPATH", "KEYRING", "PSK"]
     if variables.contains(where: { "\($0.parts.name)" == name }) {
       throw UsageError("\(name) is empty: name a key file, or unset it to run without encryption")
     }
     let isAboutKeys = { (other: String) in
       secrets.contains { other.uppercased().contains($0) }
+        || other.uppercased().split(separator: "_").contains(where: words.contains)
         || Suggestion.distance(other.uppercased(), name) <= 2
     }
     if let other = unknownNames.first(where: isAboutKeys) {

@@ -2,10 +2,14 @@ package import GrapevineCore
 
 /// Tells this host's addresses from those of other hosts.
 package final class OwnHost: Sendable {
-  private let known: Locked<(addresses: Set<Endpoint>, nextReadAt: Instant)> = Locked(([], .zero))
+  private let known: Locked<(addresses: Set<Endpoint>, readAt: Instant)> = Locked(([], .zero))
 
-  /// How long a list of the interfaces is used, so that a flood doesn't cost a call per packet.
-  private static var listLifetime: Duration { .milliseconds(250) }
+  /// How long a list of the interfaces admits an address, and how long it refuses one.
+  ///
+  /// A flood then doesn't cost a call per packet.
+  private static var lifetime: (admits: Duration, refuses: Duration) {
+    (.milliseconds(250), .milliseconds(10))
+  }
 
   package init() {}
 
@@ -13,13 +17,15 @@ package final class OwnHost: Sendable {
   package func contains(_ endpoint: Endpoint) -> Bool {
     guard !endpoint.isLoopback, !endpoint.isUnspecified else { return true }
     return known.withLock { known in
-      let now = MonotonicClock.now()
-      if now >= known.nextReadAt {
+      let (now, address) = (MonotonicClock.now(), endpoint.with(port: 0))
+      let lifetime =
+        known.addresses.contains(address) ? Self.lifetime.admits : Self.lifetime.refuses
+      if now >= known.readAt + lifetime {
         // Keep the last list while descriptors are short.
         if let list = try? Interfaces.addresses() { known.addresses = Set(list.map(\.endpoint)) }
-        known.nextReadAt = now + Self.listLifetime
+        known.readAt = now
       }
-      return known.addresses.contains(endpoint.with(port: 0))
+      return known.addresses.contains(address)
     }
   }
 }

@@ -38,6 +38,7 @@ import Testing
     let node = try NodeTerminal(
       "--bind=127.0.0.1:0",
       "--name=a",
+      "--trust-network",
       "--on",
       "echo",
       #"printf '%s ' "$GRAPEVINE_KIND" "$GRAPEVINE_SENDER"; cat"#

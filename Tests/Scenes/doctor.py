@@ -187,11 +187,27 @@ def reused_address():
     """The victim's address goes to a node of a cluster with another key, which must stay content."""
     cluster(lambda host: keys(host, OLD))
     nodes.pop(VICTIM).kill()
-    lab.start(VICTIM, [program, "node", "--control=control0", *keys(0, NEW)], stdout=subprocess.DEVNULL,
-              stderr=subprocess.DEVNULL)
+    for host, words in [(5, ["--bind=:7001"]), (VICTIM, ["--control=control0"])]:
+        lab.start(host, [program, "node", f"--join={address(5)}:7001", *keys(0, NEW),
+                         *words], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     time.sleep(40)
     wait_for("silence", lambda: not ask(0, "doctor")["problems"] or time.sleep(1), 60)
     print("reused-address: the new owner's doctor gives no advice to share keys")
+
+
+def mistaken_seed(*wrong):
+    """The only seed restarts with a wrong setting, so that it gets nothing but packets."""
+    for host in lab.hosts:
+        seeds = [] if host == 1 else [f"--join={address(1)}"]
+        nodes[host] = lab.start(host, [program, "node", f"--control=control{host}", *seeds],
+                                stdout=subprocess.DEVNULL)
+    wait_for_cluster()
+    nodes[1].terminate()
+    nodes[1].wait(30)
+    lab.start(1, ["env", *wrong, program, "node", "--control=control1"], stdout=subprocess.DEVNULL)
+    time.sleep(45)
+    assert (problems := ask(1, "doctor")["problems"])
+    print(f"{sys.argv[2]}: {problems[0]['problem']}; {problems[0]['fix']}")
 
 
 def calm():
@@ -248,6 +264,8 @@ scenes = {
     "https-probes": https_probes,
     "changed-key-file": changed_key_file,
     "reused-address": reused_address,
+    "mislabeled-seed": lambda: mistaken_seed("GRAPEVINE_LABEL=test"),
+    "distrustful-seed": lambda: mistaken_seed("GRAPEVINE_TRUST_NETWORK=0"),
     "wrong-address": lambda: option("address", f"--advertise={address(99)}"),
     "missing-key": lambda: missed_rotation("encryption", (OLD, NEW)),
     "deaf-key": lambda: missed_rotation("encryption", (OLD, NEW), (NEW, OLD)),

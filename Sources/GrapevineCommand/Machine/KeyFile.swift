@@ -15,6 +15,10 @@ internal import GrapevineCommandLine
     private let keyring: Keyring
 
     init(_ path: String) throws {
+      // The error about a missing file would put the key into the log.
+      guard (try? SealingKey(hexadecimal: path)) == nil else {
+        throw CommandError("--key-file has a key, but needs the path of a file with the key")
+      }
       self.path = path
       let bytes = try readBytes(path, atMost: Self.sizeLimit)
       let failure = "the key file “\(Argument(path))” can't be used"

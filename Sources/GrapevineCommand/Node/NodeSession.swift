@@ -105,7 +105,7 @@ extension NodeSession {
       let task = try handler.install(on: node, timeout: options.handlerTimeout, output)
       state.withLock { $0.handlers.append(task) }
     }
-    if !options.handlers.isEmpty, node.sealingMode != .require {
+    if !options.handlers.isEmpty, node.sealingMode != .require, node.admitsOtherHosts {
       let option = keys == nil ? "--key-file" : "--encryption require"
       let text = "anyone who reaches \(node.address) can run the commands of --on: use \(option)"
       emit(SessionLine(warning: text))

@@ -63,8 +63,7 @@ struct TopicHandler: Sendable, Equatable {
       if let warning = outcome.warning {
         log.emit(SessionLine(warning: "\(ByteText.word(topic)): \(warning)", ["topic": topic]))
       }
-      // A message's handler prints for the log, but a question's prints for the sender.
-      let isShown = log.showsValues || use == .log
+      let isShown = log.showsValues
       let text =
         isShown
         ? "\(sender), output \(ByteText.formatted(output, limit: 100))"

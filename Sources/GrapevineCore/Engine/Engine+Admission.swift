@@ -7,6 +7,8 @@ extension Engine {
 
   package func admits(host: Endpoint) -> Bool { admission.admits(host: host) }
 
+  package var admitsOtherHosts: Bool { admission.isOwnHost == nil }
+
   /// The ID of this node's cluster; nil until it has met a peer.
   package var clusterID: UInt64? { admission.cluster }
 
@@ -14,11 +16,15 @@ extension Engine {
     let list = joins.joining.seeds
     let endpoints = list.endpoints + heartbeats.seeds
     let isSearching = !list.isComplete || joins.joining.search.isActive && endpoints.isEmpty
-    let isOwn = { [own = node.endpoint] (seed: Endpoint) in seed == own || seed == list.bound }
-    let isLiteral = list.provided == nil && list.resolved.isEmpty
+    let isOwn = { [own = node.endpoint] (seed: Endpoint) in
+      seed == own || seed == list.bound || list.contacts[seed]?.outcome == .isSelf
+        || seed.isLoopback && !own.isLoopback && seed.port == own.port
+    }
+    let (isLiteral, lookedUp) = (list.provided == nil && list.resolved.isEmpty, list.lookedUp)
     return Admission.Seeds(
       endpoints: endpoints,
-      lookedUp: list.lookedUp(besides: node.endpoint),
+      lookedUp: lookedUp,
+      listsItself: endpoints.contains { isOwn($0) && !lookedUp.contains($0) },
       isFirstNode: !isSearching && isLiteral && endpoints.allSatisfy(isOwn)
     )
   }
@@ -52,7 +58,11 @@ extension Engine {
     from peer: MemberKey,
     at source: Endpoint
   ) {
-    if admission.knows(peer, node) { admission.admit(peer, other, at: source, ownSeeds, node) }
+    if admission.knows(peer, node) {
+      admission.admit(peer, other, at: source, ownSeeds, node)
+    } else {
+      admission.recordQuestion(of: peer, at: source, ownSeeds, now: node.clock)
+    }
     introduce(to: peer, at: source, in: .ack, ping.sequence)
   }
 

@@ -114,7 +114,7 @@ extension Engine {
     guard let ticket = session.owner.joinTicket else { return }
     let isAdmitted = node.members.contains(MemberKey(peer)) || node.hasCapacity(for: peer)
     let outcome: JoinOutcome =
-      if admission.isOwnHost != nil, !node.liveEndpoints.allSatisfy(admits(host:)) {
+      if !admitsOtherHosts, !node.liveEndpoints.allSatisfy(admits(host:)) {
         .failed(.untrustedNetwork)
       } else {
         isAdmitted ? .joined(peer) : .full(memberLimit: node.configuration.memberLimit)

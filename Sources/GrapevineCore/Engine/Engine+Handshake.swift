@@ -62,7 +62,8 @@ extension Engine {
     guard hello.instance == node.instance || admit(peer, other, hello.purpose, claim, session)
     else {
       node.metrics.drops[.misdirected] += 1
-      return refuse(id, Exclusion.otherCluster.refusal)
+      return isInbound
+        ? refuse(id, Exclusion.otherCluster.refusal) : fail(id, .otherCluster, .abort)
     }
     node.streams.identify(peer, hello.purpose, on: id)
     if section.key != node.key { joins.joining.handleHello(section, now: node.clock) }
@@ -90,6 +91,7 @@ extension Engine {
         || admission.isRelated(other, key, at: claim.endpoint, ownSeeds, node)
     }
     if session.isInbound { return review(other, of: key, at: claim.endpoint) }
+    guard !admission.wouldBridge(other, key, node) else { return false }
     admission.admit(key, other, at: session.endpoint, ownSeeds, node)
     return true
   }

@@ -4,7 +4,8 @@ extension Engine {
   package var suspectedProblems: [Problem] {
     guard node.phase == .active else { return [] }
     var problems =
-      zoneProblems + lostSeedProblems + queries.checkups.crashes.problems(now: node.clock)
+      zoneProblems + takenSeedProblems + lostSeedProblems
+      + queries.checkups.crashes.problems(now: node.clock)
     for observation in detector.observations {
       let isLossy = observation.pings.showsLoss(now: node.clock, interval: node.interval)
       guard isLossy || liveness.failsToConnect(to: observation.key) && !observation.isSuspected,
@@ -19,6 +20,30 @@ extension Engine {
       )
     }
     return problems
+  }
+
+  /// The seeds at which a node answers that hasn't become a member.
+  private var takenSeedProblems: [Problem] {
+    guard !admission.takenSeeds.isEmpty else { return [] }
+    return heartbeats.seeds.filter { seed in
+      guard let (sender, askedAt) = admission.takenSeeds[seed] else { return false }
+      return node.clock.since(askedAt) < .seconds(60) && !admission.knows(sender, node)
+    }.map { seed in
+      Problem(
+        .down,
+        "\(seed)",
+        cause: "a node of another cluster has this seed's address",
+        cure: "remove the seed; only if that node belongs here, give it a member as a seed"
+      )
+    }
+  }
+
+  /// Whether a live member runs on another host.
+  package var hasDistantPeer: Bool {
+    let host = node.endpoint.with(port: 0)
+    return (0..<memberCount).contains {
+      node.members.isLive($0) && node.members.endpoint(inSlot: $0).with(port: 0) != host
+    }
   }
 
   /// The members that were lost at the seeds' addresses; a lone node has a problem of its own.

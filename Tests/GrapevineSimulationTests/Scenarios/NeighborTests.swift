@@ -96,6 +96,35 @@ import Testing
     #expect(try names(at: worker) == "new1 new2 w")
   }
 
+  @Test(arguments: [[1], [1, 2]])
+  func `a seed that restarts with a new seed is found again`(old: [Int]) throws {
+    let (seed, worker) = (start("s", at: 1, seeds: old), start("w", at: 3, seeds: old))
+    try simulation.run(for: .seconds(3))
+    simulation.crash(seed)
+    start("u", at: 4, seeds: [1, 4])
+    start("s", at: 1, seeds: [1, 4])
+    #expect(try names(at: worker) == "s u w")
+  }
+
+  @Test func `a visitor whose seeds are in two clusters joins only one`() throws {
+    try startBoth(seeds: [1])
+    let visitor = simulation.add(name: "v", at: address(4))
+    simulation.mutate(visitor) { $0.becomeVisitor(now: $1) }
+    simulation.start(visitor, seeds: ["\(address(1))", "\(address(11))"])
+    #expect(["p1 p2 p3 v", "s11 s12 v"].contains(try names(at: visitor, after: 70)))
+    let ids = [0, 3].map { simulation.read($0) { engine, _ in engine.clusterID } }
+    #expect(ids[0] != ids[1])
+  }
+
+  @Test func `a stranger at a seed's address is a problem`() throws {
+    try startBoth(seeds: [1, 3])
+    simulation.crash(2)
+    start("new", at: 3, seeds: [11])
+    try simulation.run(for: .seconds(200))
+    let problems = simulation.read(0) { engine, _ in engine.suspectedProblems }
+    #expect(problems.contains { $0.subject == "\(address(3))" && $0.cause.contains("another") })
+  }
+
   @Test func `a join merges two clusters, and all members take one ID`() throws {
     try startBoth(seeds: [1, 3])
     simulation.crash(2)

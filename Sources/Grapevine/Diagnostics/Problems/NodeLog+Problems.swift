@@ -1,4 +1,5 @@
 import GrapevineCore
+import GrapevineTransport
 
 // Lists problems, and logs their beginnings and ends.
 extension NodeLog {
@@ -56,15 +57,18 @@ extension NodeLog {
   /// Lists and logs a host whose packet or stream was refused, without waking the sink.
   func recordRefusal(_ kind: RefusedInput, _ reason: String, from host: String, count: Int) {
     // Another cluster goes on sending packets to an address that one of its members once had.
+    // But a node without peers on other hosts may be refusing its own cluster.
     let faults: [SealFault] = [.replayed, .senderMismatch, .malformed]
-    let isIncident = kind == .stream || faults.contains { $0.rawValue == reason }
+    let isIncident =
+      kind == .stream || faults.contains { $0.rawValue == reason }
+      || !problems.hasDistantPeer.withLock { $0 }
     let problem =
       switch reason {
       case "otherHost":
         Problem(
           .refused,
           host,
-          cause: "the host is refused: this node admits only its own",
+          cause: Problem.otherHostCause,
           cure: "if the host belongs here, \(JoinFailure.ownHostCure)"
         )
       case "wrongLabel": Problem(.label, host, cause: "the host is refused: it has another label")
@@ -103,6 +107,9 @@ extension NodeLog {
   /// Returns whether the sink may have new records.
   func review(_ engine: inout Engine, now: Instant) -> Bool {
     let (strangers, suspected) = (engine.takeStrangers(), engine.suspectedProblems)
+    if !strangers.isEmpty || !problems.isEmpty {
+      problems.hasDistantPeer.withLock { $0 = engine.hasDistantPeer }
+    }
     for stranger in strangers {
       recordRefusal(
         stranger.isDial ? .stream : .packet,

@@ -13,6 +13,11 @@ final class ProblemBoard: Sendable {
 
   private let state: Locked<State> = Locked(State())
 
+  /// What the last review with a problem has found.
+  let hasDistantPeer: Locked<Bool> = Locked(true)
+
+  var isEmpty: Bool { state.withLock { $0.list.isEmpty } }
+
   var current: [Problem] { state.withLock { $0.list.problems(at: MonotonicClock.now()) } }
 
   /// Records an occurrence of a problem, and returns whether to log it.

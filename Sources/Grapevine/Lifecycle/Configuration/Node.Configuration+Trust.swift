@@ -49,7 +49,7 @@ extension Node.Configuration {
     let name = "GRAPEVINE_TRUST_NETWORK"
     let text = getenv(name).map { String(cString: $0).trimmed } ?? ""
     guard let isTrusted = text.isEmpty ? false : Bool(word: text) else {
-      throw NodeError(InvalidConfiguration(name: name, value: text, rule: "1 or 0"))
+      throw NodeError(InvalidConfiguration(name: name, value: text, rule: "true or false, 1 or 0"))
     }
     return isTrusted
   }

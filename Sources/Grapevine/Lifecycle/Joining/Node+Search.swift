@@ -17,6 +17,10 @@ extension Node {
     runtime.inspectEngine { engine, _ in engine.seedFailures }
   }
 
+  package var admitsOtherHosts: Bool {
+    runtime.inspectEngine { engine, _ in engine.admitsOtherHosts }
+  }
+
   /// Keeps this node out of the count that decides who is in a minority.
   package func becomeVisitor() { runtime.withEngine { $0.becomeVisitor(now: $1) } }
 

@@ -25,3 +25,7 @@ extension Problem: CustomStringConvertible {
     "\(kind)\(subject.isEmpty ? "" : " ")\(subject): \(cause); \(cure)".printable
   }
 }
+
+extension Problem {
+  package static var otherHostCause: String { "the host is refused: this node admits only its own" }
+}

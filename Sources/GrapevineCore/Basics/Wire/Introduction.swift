@@ -11,7 +11,7 @@ package struct Introduction: Sendable, Hashable {
     package static var listsReceiver: Flags { Flags(rawValue: 2) }
     /// The sender has never had a member at that seed.
     package static var awaitsReceiver: Flags { Flags(rawValue: 4) }
-    /// That seed is one of several from a look-up, which may be outdated.
+    /// The address is one of several from a look-up, which may be outdated.
     package static var isLookedUp: Flags { Flags(rawValue: 8) }
   }
 

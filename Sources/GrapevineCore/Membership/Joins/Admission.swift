@@ -8,6 +8,8 @@ struct Admission: Sendable {
     let endpoints: [Endpoint]
     /// The endpoints that a name or the program's source of seeds has given along with others.
     let lookedUp: [Endpoint]
+    /// Whether the node is one of its own seeds, and not just by such a look-up.
+    let listsItself: Bool
     /// Whether the node was started to be found: it has no seed but itself, and looks for none.
     let isFirstNode: Bool
   }
@@ -28,6 +30,8 @@ struct Admission: Sendable {
   /// The seeds at which a member has run, with the hash of that member's seeds; 0 if unknown.
   private var predecessors: [Endpoint: UInt32] = [:]
   private var dispute: Dispute?
+  /// The seeds from which a node of another cluster has last asked for an introduction.
+  private(set) var takenSeeds: [Endpoint: (sender: MemberKey, askedAt: Instant)] = [:]
   /// In how many more rounds the observers are told the ID.
   private var announcementCount: Int = 0
 
@@ -50,7 +54,8 @@ struct Admission: Sendable {
     _ node: borrowing LocalNode
   ) -> Introduction {
     var introduction = Introduction()
-    (introduction.cluster, introduction.seeds) = (cluster, SeedSample(seeds.endpoints))
+    introduction.cluster = node.isVisitor(node.slot) ? nil : cluster
+    introduction.seeds = SeedSample(seeds.endpoints)
     guard let address else {
       introduction.flags = .vouches
       return introduction
@@ -62,8 +67,8 @@ struct Admission: Sendable {
       (introduction.flags, introduction.predecessor) = (.listsReceiver, predecessor)
     } else {
       introduction.flags = [.listsReceiver, .awaitsReceiver]
-      if seeds.lookedUp.contains(address) { introduction.flags.insert(.isLookedUp) }
     }
+    if seeds.lookedUp.contains(address) { introduction.flags.insert(.isLookedUp) }
     return introduction
   }
 
@@ -75,6 +80,7 @@ struct Admission: Sendable {
     _ seeds: Seeds,
     _ node: borrowing LocalNode
   ) -> Bool {
+    guard !wouldBridge(other, sender, node) else { return false }
     guard let other, !other.flags.contains(.vouches), !knows(sender, node),
       other.cluster == nil || other.cluster != cluster
     else { return true }
@@ -87,12 +93,25 @@ struct Admission: Sendable {
         other.flags.contains(.isLookedUp) && Self.isForeign(other.seeds, at: address, seeds, node)
       return !isOutdated && !isDisputed(other.seeds, seeds, node)
     }
-    // The seed has restarted, unless its own seeds lead elsewhere. This node's address proves
-    // nothing, because a DNS name of either cluster may list it.
+    // The seed has restarted, unless its own seeds lead elsewhere.
+    let isAgreed = seeds.listsItself && !other.flags.contains(.isLookedUp)
+    if isAgreed || node.configuration.label != nil { return true }
+    // Otherwise this node's address proves nothing, because a DNS name of each cluster may list it.
     let (common, ownHash) = (own.common(with: other.seeds), SeedSample.hash(node.endpoint))
     let isNested = common.count == min(own.hashes.count, other.seeds.hashes.count)
     return seeds.isFirstNode || own == other.seeds || own.hash == other.predecessor
       || isNested && common.contains { $0 != ownHash }
+  }
+
+  /// Returns whether this node is a visitor, and the sender is in another cluster than its first.
+  ///
+  /// A visitor that has lost all its peers may go on with another, since they may have restarted.
+  func wouldBridge(_ other: Introduction?, _ sender: MemberKey, _ node: borrowing LocalNode) -> Bool
+  {
+    guard let cluster, let theirs = other?.cluster, theirs != cluster, node.isVisitor(node.slot)
+    else { return false }
+    let hasLostAll = node.livePeerCount == 0 && node.members.count + node.tombstones.count > 1
+    return !hasLostAll && !knows(sender, node)
   }
 
   /// Returns whether a newcomer lacks most of our running seeds, and mostly has unknown ones.
@@ -155,6 +174,18 @@ extension Admission {
     guard let other, other.cluster != nil, other.flags.contains(.listsReceiver) else { return }
     let end = now.advanced(by: Self.disputeLifetime)
     dispute = Dispute(sender: sender, introduction: other, endsAt: end)
+  }
+
+  /// Records that an unknown node has asked for an introduction, as it does after each heartbeat.
+  mutating func recordQuestion(
+    of sender: MemberKey,
+    at source: Endpoint,
+    _ seeds: Seeds,
+    now: Instant
+  ) {
+    guard seeds.endpoints.contains(source), !seeds.lookedUp.contains(source) else { return }
+    takenSeeds = takenSeeds.filter { seeds.endpoints.contains($0.key) }
+    takenSeeds[source] = (sender, now)
   }
 
   /// Remembers a member that has run at a seed's address, for longer than its tombstone lasts.

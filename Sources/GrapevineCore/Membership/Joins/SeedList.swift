@@ -54,10 +54,12 @@ struct SeedList: Sendable {
     if case .endpoint(let endpoint) = address { [endpoint] } else { resolved[address] ?? [] }
   }
 
-  /// Returns the endpoints of each name or source of seeds that has given several besides `own`.
-  func lookedUp(besides own: Endpoint) -> [Endpoint] {
+  /// The endpoints of each name or source of seeds that has given several in one IP version.
+  var lookedUp: [Endpoint] {
     let lists = addresses.map(endpoints(of:)) + [(provided ?? []).flatMap(endpoints(of:))]
-    return lists.filter { $0.count { $0 != own } > 1 }.flatMap(\.self)
+    return lists.filter { max($0.count(where: \.isIPv6), $0.count { !$0.isIPv6 }) > 1 }.flatMap(
+      \.self
+    )
   }
 
   /// Adds an address that was passed to `join`, so that the node founds no cluster without it.

@@ -70,6 +70,7 @@ package struct Diagnosis: Sendable {
     let exited = exitedNames
     func isSymptom(_ finding: Finding) -> Bool {
       kinds.contains(finding.problem.kind) && exited.isDisjoint(with: finding.members)
+        && !finding.problem.cause.hasPrefix(Problem.otherHostCause)
     }
     let others = findings.filter(isSymptom)
     let names = Set(others.flatMap(\.members)).sorted()
