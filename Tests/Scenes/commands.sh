@@ -32,7 +32,7 @@ node 7001 --name web-2 --set role=web --on echo 'echo "$GRAPEVINE_NODE"; echo tw
 node 7002 --name db-1 --set role=db --control "$folder/control"
 db=$!
 shows 7001 'joined  *db-1'
-[[ $(grep -c WARNING "$folder/7000" || true) == "$([[ ${KEYED:-} ]] && echo 0 || echo 1)" ]]
+[[ $(grep -c WARNING "$folder/7000" || true) == 0 ]]
 
 echo '--- broadcast and ask'
 expect 0 'reached 3 members' broadcast news "\$(touch $folder/ran)"

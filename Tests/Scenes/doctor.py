@@ -199,8 +199,8 @@ def mistaken_seed(*wrong):
     """The only seed restarts with a wrong setting, so that it gets nothing but packets."""
     for host in lab.hosts:
         seeds = [] if host == 1 else [f"--join={address(1)}"]
-        nodes[host] = lab.start(host, [program, "node", f"--control=control{host}", *seeds],
-                                stdout=subprocess.DEVNULL)
+        nodes[host] = lab.start(host, [program, "node", f"--name=n{host}", f"--control=control{host}",
+                                       *seeds], stdout=subprocess.DEVNULL)
     wait_for_cluster()
     nodes[1].terminate()
     nodes[1].wait(30)

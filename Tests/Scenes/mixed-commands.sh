@@ -30,7 +30,10 @@ for program in old new; do
   for node in old new; do
     expect "from-$program" "$program" ask echo "from-$program" --to "$node" --join :7000
     timeout 60 "$programs/$program" set "key-$program" "$program-$node" --control "$folder/$node"
-    for port in "${ports[@]}"; do shows "$port" "$program-$node"; done
+    for reader in old new; do
+      timeout 60 bash -c 'until [[ $("$@" 2>&1) == "$0" ]]; do sleep 0.1; done' "$program-$node" \
+        "$programs/$program" get "$node" "key-$program" --control "$folder/$reader"
+    done
     expect '^old .* live' "$program" members --control "$folder/$node"
   done
 done

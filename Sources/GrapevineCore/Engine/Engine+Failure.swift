@@ -76,12 +76,17 @@ extension Engine {
   /// Answers a ping that is meant for this instance.
   ///
   /// If the ping says that this node is suspected or down, the node refutes that first.
-  mutating func handlePing(_ ping: Ping, from peer: MemberKey, at source: Endpoint) {
+  mutating func handlePing(
+    _ ping: Ping,
+    _ other: Introduction?,
+    from peer: MemberKey,
+    at source: Endpoint
+  ) {
     guard ping.target == node.key else {
       node.metrics.drops[.misdirected] += 1
       return
     }
-    if let other = ping.introduction { return handle(other, in: ping, from: peer, at: source) }
+    if let other { return handle(other, in: ping, from: peer, at: source) }
     node.metrics.pingsIn += 1
     if let section = ping.section { handleUpdateAboutSelf(section) }
     guard !node.isSuperseded else { return }
@@ -98,12 +103,9 @@ extension Engine {
     from peer: MemberKey,
     at source: Endpoint
   ) {
-    let isDirect = peer == ack.target
-    if isDirect, ack.sequence == introductionSequence {
-      return handleIntroduction(ack.introduction, of: peer, at: source)
-    }
     node.metrics.acksIn += 1
     let owner = node.acks.owner(of: ack.sequence)
+    let isDirect = peer == ack.target
     if isDirect, let section = ack.section {
       // The ack to a challenge can carry the member's own confirmation of its down status.
       let answersChallenge =

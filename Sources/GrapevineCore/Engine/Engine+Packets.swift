@@ -14,62 +14,78 @@ extension Engine {
         checkForDuplicate(at: source)
         return
       }
-      let isUnexpectedSource = limitReplies(source, of: header.sender, datagram.count)
-      defer { node.outbox.packets.clearQuota() }
-      // Pings and channel records name their receiver, and acks and replies answer this node.
-      let isUnknown = isUnexpectedSource && !admission.knows(header.sender, node)
-      var reader = WireReader(PacketHeader.size..<datagram.count)
-      var isScheduled = false
-      switch header.kind {
-      case .heartbeat:
-        let heartbeat = try Heartbeat.read(datagram, &reader)
-        if isUnknown { return askForIntroduction(of: header.sender, at: source) }
-        node.metrics.heartbeatsIn += 1
-        isScheduled = heartbeat.isScheduled
-        if isUnexpectedSource, isScheduled {
-          names.handleUnexpectedSource(header.sender, from: source, &node)
-        }
-        handleHeartbeat(heartbeat, from: header.sender, at: source)
-      case .digest:
-        try DigestRange.validate(datagram, reader)
-        if isUnknown { return askForIntroduction(of: header.sender, at: source) }
-        node.metrics.digestsIn += 1
-        handleDigest(datagram, reader, from: header.sender, at: source)
-      case .delta:
-        try Delta.validate(datagram, reader)
-        if isUnknown { return askForIntroduction(of: header.sender, at: source) }
-        node.metrics.deltasIn += 1
-        handleDelta(datagram, reader, from: header.sender, at: source)
-      case .push:
-        let head = try PushHeader.read(datagram, &reader)
-        if ChannelSection.isPresent(datagram, reader) {
-          try messaging.handlePush(head, datagram, reader, from: header.sender, &node)
-          break
-        }
-        try PushHeader.validate(datagram, reader)
-        if isUnknown { return askForIntroduction(of: header.sender, at: source) }
-        handlePush(head, datagram, reader, from: header.sender, at: source)
-      case .ping:
-        handlePing(try Ping.read(datagram, &reader), from: header.sender, at: source)
-      case .pingRequest:
-        let request = try PingRequest.read(datagram, &reader)
-        inquiries.forward(request, from: header.sender, at: source, &node)
-        detector.handlePeerProbe(of: request.target, by: header.sender, &node)
-      case .ack:
-        handleAck(try Ping.read(datagram, &reader), datagram, from: header.sender, at: source)
-      case .request:
-        let (sequence, request) = try Inquiry.readRequest(datagram, &reader)
-        if isUnknown { return askForIntroduction(of: header.sender, at: source) }
-        handleRequest(request, sequence, from: header.sender, at: source)
-      case .reply:
-        let (sequence, reply) = try Inquiry.readReply(datagram, &reader)
-        handleReply(reply, sequence, from: header.sender, at: source)
-      }
-      detector.recordHeard(header.sender, isScheduled: isScheduled, &node)
+      try handle(header, datagram, from: source)
     } catch {
       node.metrics.drops[error.reason] += 1
       queries.checkups.recordDrop(error, from: source, isDial: false)
     }
+  }
+
+  @inline(__always)
+  private mutating func handle(
+    _ header: PacketHeader,
+    _ datagram: Span<UInt8>,
+    from source: Endpoint
+  ) throws(MalformedDatagram) {
+    let isUnexpectedSource = limitReplies(source, of: header.sender, datagram.count)
+    defer { node.outbox.packets.clearQuota() }
+    // Pings and channel records name their receiver, and acks and replies answer this node.
+    let isUnknown = isUnexpectedSource && !admission.knows(header.sender, node)
+    var reader = WireReader(PacketHeader.size..<datagram.count)
+    var isScheduled = false
+    switch header.kind {
+    case .heartbeat:
+      let heartbeat = try Heartbeat.read(datagram, &reader)
+      if isUnknown { return askForIntroduction(of: header.sender, at: source) }
+      node.metrics.heartbeatsIn += 1
+      isScheduled = heartbeat.isScheduled
+      if isUnexpectedSource, isScheduled {
+        names.handleUnexpectedSource(header.sender, from: source, &node)
+      }
+      handleHeartbeat(heartbeat, from: header.sender, at: source)
+    case .digest:
+      try DigestRange.validate(datagram, reader)
+      if isUnknown { return askForIntroduction(of: header.sender, at: source) }
+      node.metrics.digestsIn += 1
+      handleDigest(datagram, reader, from: header.sender, at: source)
+    case .delta:
+      try Delta.validate(datagram, reader)
+      if isUnknown { return askForIntroduction(of: header.sender, at: source) }
+      node.metrics.deltasIn += 1
+      handleDelta(datagram, reader, from: header.sender, at: source)
+    case .push:
+      let head = try PushHeader.read(datagram, &reader)
+      if ChannelSection.isPresent(datagram, reader) {
+        try messaging.handlePush(head, datagram, reader, from: header.sender, &node)
+        break
+      }
+      try PushHeader.validate(datagram, reader)
+      if isUnknown { return askForIntroduction(of: header.sender, at: source) }
+      handlePush(head, datagram, reader, from: header.sender, at: source)
+    case .ping:
+      let ping = try Ping.read(datagram, &reader)
+      handlePing(ping, try ping.introduction(in: datagram), from: header.sender, at: source)
+    case .pingRequest:
+      let request = try PingRequest.read(datagram, &reader)
+      inquiries.forward(request, from: header.sender, at: source, &node)
+      detector.handlePeerProbe(of: request.target, by: header.sender, &node)
+    case .ack:
+      let ack = try Ping.read(datagram, &reader)
+      let introduction = try ack.introduction(in: datagram)
+      if ack.sequence == introductionSequence, ack.target == header.sender {
+        handleIntroduction(introduction, of: header.sender, at: source)
+      } else {
+        handleAck(ack, datagram, from: header.sender, at: source)
+      }
+    case .request:
+      let (sequence, request) = try Inquiry.readRequest(datagram, &reader)
+      if isUnknown { return askForIntroduction(of: header.sender, at: source) }
+      handleRequest(request, sequence, from: header.sender, at: source)
+    case .reply:
+      let (sequence, reply) = try Inquiry.readReply(datagram, &reader)
+      handleReply(reply, sequence, from: header.sender, at: source)
+    }
+    detector.recordHeard(header.sender, isScheduled: isScheduled, &node)
   }
 
   @inline(never)

@@ -117,9 +117,9 @@ extension Sample {
 }
 
 extension Engine {
-  /// Receives a packet whose sender has already introduced itself.
+  /// Receives a packet whose sender is a member, or the first to introduce itself.
   mutating func receiveFromPeer(_ packet: [UInt8], at source: Endpoint, now: Instant) {
-    if let sender = PacketHeader.sender(of: packet.span) {
+    if memberCount == 1, let sender = PacketHeader.sender(of: packet.span) {
       _ = review(Introduction(flags: .vouches), of: sender, at: source)
     }
     receive(packet.span, from: source, now: now)

@@ -51,7 +51,7 @@ package struct Reencoder {
       // The section's fields follow its key and its length.
       let fields = output.count + 11
       try copy(section)
-      ping.introduction?.write(to: &output)
+      try ping.introduction(in: bytes)?.write(to: &output)
       Section.end(fields, in: &output)
     case .pingRequest: try PingRequest.read(bytes, &reader).write(to: &output)
     case .request:

@@ -13,12 +13,18 @@ package struct Ping: Sendable {
   package var target: MemberKey
   /// A claim about the target, included so that the target can refute it.
   package var section: Section?
-  package var introduction: Introduction?
 
   package init(sequence: SequenceNumber, target: MemberKey, section: Section? = nil) {
     self.sequence = sequence
     self.target = target
     self.section = section
+  }
+
+  /// Reads the introduction from the packet of this ping or ack; nil if it has none.
+  package func introduction(in packet: Span<UInt8>) throws(MalformedDatagram) -> Introduction? {
+    guard let section, section.claim == nil else { return nil }
+    let start = WireReader(PacketHeader.size + Self.headerSize..<packet.count)
+    return try Introduction.find(packet, inSectionAt: start)
   }
 
   /// Writes the sequence number and the target, which precede the section.
@@ -35,7 +41,6 @@ package struct Ping: Sendable {
     let target = MemberKey(rawValue: try reader.fixed(bytes, size: 8))
     var ping = Ping(sequence: sequence, target: target)
     guard !reader.isAtEnd else { return ping }
-    ping.introduction = try Introduction.find(bytes, inSectionAt: reader)
     let section = try Section.read(bytes, &reader)
     guard reader.isAtEnd, section.key == target else { throw .malformed }
     ping.section = section
