@@ -3,7 +3,9 @@ import GrapevineCore
 import TestSupport
 import Testing
 
-/// A node without keys admits only its own host. No test here sends anything to another address.
+/// A node without keys admits only its own host.
+///
+/// No test here sends anything to another address.
 @Suite(.nodesStay) struct TrustTests {
   private static let elsewhere: String = "192.0.2.7:7000"
 
