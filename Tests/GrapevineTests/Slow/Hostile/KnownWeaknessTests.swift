@@ -17,7 +17,7 @@ extension HostileTests {
       let accomplice = try makeNode("accomplice")
       try await later.join([accomplice.address.description])
       let section = Forger.section(later.id, MemberStatus(), at: later.address)
-      RawDatagrams().send(Forger("liar").push(section), to: arena.target)
+      RawDatagrams().send(try arena.admit(Forger("liar")).push(section), to: arena.target)
       try await eventually("the victim falls silent") {
         arena.victim.tell("set key value")
         return arena.victim.first("failed", after: .zero) != nil
@@ -47,8 +47,9 @@ extension HostileTests {
         MemberStatus(state: .left),
         at: member.address
       )
+      let liar = try arena.admit(Forger("liar"))
       let start = MonotonicClock.now()
-      socket.send(Forger("liar").push(section), to: arena.target)
+      socket.send(liar.push(section), to: arena.target)
       try await eventually("it is replaced by itself") {
         arena.victim.first("event replaced \(id)", after: start) != nil
       }

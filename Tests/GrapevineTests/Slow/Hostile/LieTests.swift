@@ -11,7 +11,7 @@ extension HostileTests {
       let arena = try await Arena()
       let socket = RawDatagrams()
       let key = MemberKey(arena.victimID)
-      let forger = Forger("boaster")
+      let forger = try arena.admit(Forger("boaster"))
       var packets = [
         forger.heartbeat(members: Int(UInt32.max)),
         forger.digest(Forger.sum(1, members: Int(UInt32.max))),
@@ -47,7 +47,7 @@ extension HostileTests {
       async throws
     {
       let arena = try await Arena()
-      let later = Forger(MemberID(name: "victim", generation: arena.victimID.generation + 1))
+      let later = try arena.admit(Forger("victim", generation: arena.victimID.generation + 1))
       let socket = RawDatagrams()
       let section = Forger.section(later.id, MemberStatus(), at: socket.endpoint)
       try await arena.withstand("a later life of its name") {
@@ -70,7 +70,7 @@ extension HostileTests {
       let arena = try await Arena()
       let socket = RawDatagrams()
       let key = MemberKey(arena.victimID)
-      let liar = Forger("liar")
+      let liar = try arena.admit(Forger("liar"))
       let value = [UInt8](repeating: 7, count: 1_000)
       let claims = [
         // Builds on a version that no node has.
@@ -107,6 +107,7 @@ extension HostileTests {
       let socket = RawDatagrams()
       let key = MemberKey(arena.victimID)
       let member = arena.honest[0].id
+      let liar = try arena.admit(Forger("liar"))
       try await arena.withstand("a forged state of a member") {
         let claim = Forger.State(
           base: 0,
@@ -114,7 +115,7 @@ extension HostileTests {
           entries: [(1_000_000, "forged", [1])]
         )
         let lie = Forger.section(member, isNamed: false, nil, claim)
-        let packets = [Forger(member).delta(.final, lie), Forger("liar").push(lie)]
+        let packets = [Forger(member).delta(.final, lie), liar.push(lie)]
         socket.send(packets, to: arena.target, of: key)
       }
       // The member starts a new instance, to which the forged state doesn't apply.
@@ -129,7 +130,8 @@ extension HostileTests {
       let arena = try await Arena()
       let socket = RawDatagrams()
       let lie = Self.liesAboutSelf[index]
-      let packets = lie.packets(about: arena.victimID, at: arena.target, from: socket.endpoint)
+      let liar = try arena.admit(Forger("liar"))
+      let packets = lie.packets(of: liar, about: arena.victimID, at: arena.target)
       // The node refutes by raising its incarnation or by starting a new instance.
       try await arena.withstand("the receiver is told that \(lie.name)") {
         for packet in packets { socket.send(packet, to: arena.target) }
@@ -144,10 +146,11 @@ extension HostileTests {
       let arena = try await Arena()
       let socket = RawDatagrams()
       let lie = Self.liesAboutSelf[index]
+      let liar = try arena.admit(Forger("liar"))
       for round in 0..<20 {
         // Each round targets the victim's current instance.
         let id = arena.honest[0].member(named: "victim")?.id ?? arena.victimID
-        for packet in lie.packets(about: id, at: arena.target, from: socket.endpoint, round) {
+        for packet in lie.packets(of: liar, about: id, at: arena.target, round) {
           socket.send(packet, to: arena.target)
         }
         _ = socket.settle(arena.target, of: MemberKey(id), patience: .milliseconds(50))
@@ -178,6 +181,7 @@ extension HostileTests {
       let socket = RawDatagrams()
       let key = MemberKey(arena.victimID)
       let member = arena.honest[0].id
+      let liar = try arena.admit(Forger("liar"))
       let rounds = Arena.hasFullSize ? 200 : 20
       try await arena.withstand("verdicts with invented observers") {
         for round in 0..<UInt64(rounds) {
@@ -191,7 +195,7 @@ extension HostileTests {
           let packets = [condemned, accused, condemned].flatMap { status in
             let section = Forger.section(member, isNamed: false, status, at: address)
             return [
-              Forger("liar").push(section), Forger(arena.honest[1].id).push(section),
+              liar.push(section), Forger(arena.honest[1].id).push(section),
               Forger(arena.honest[1].id).delta(.final, section),
             ]
           }
@@ -212,8 +216,8 @@ extension HostileTests {
       status.suspect(by: MemberKey(arena.honest[1].id))
       status.suspect(by: key)
       let section = Forger.section(member.id, isNamed: false, status, at: member.address)
-      let packets = [arena.honest[1].id, MemberID(name: "liar", generation: 1)].flatMap {
-        [Forger($0).push(section), Forger($0).delta(.final, section)]
+      let packets = [Forger(arena.honest[1].id), try arena.admit(Forger("liar"))].flatMap {
+        [$0.push(section), $0.delta(.final, section)]
       }
       try await arena.withstand("a forged verdict with true observers") {
         socket.send(packets, to: arena.target, of: key)
@@ -226,7 +230,7 @@ extension HostileTests {
       let arena = try await Arena()
       let socket = RawDatagrams()
       let key = MemberKey(arena.victimID)
-      let spy = Forger("spy")
+      let spy = try arena.admit(Forger("spy"))
       socket.send(
         [spy.delta(.final, Forger.section(spy.id, at: socket.endpoint))],
         to: arena.target,
@@ -287,9 +291,9 @@ extension HostileTests.Lies {
 
 extension HostileTests.Lies.Lie {
   func packets(
+    of liar: Forger,
     about id: MemberID,
     at endpoint: Endpoint,
-    from source: Endpoint,
     _ round: Int = 0
   ) -> [[UInt8]] {
     let later = generation.map { MemberID(name: id.name, generation: id.generation + $0) } ?? id
@@ -298,9 +302,8 @@ extension HostileTests.Lies.Lie {
       status?.incarnation += UInt64(round) * 3
     }
     // Nobody answers at the discard port.
-    let address = isElsewhere ? source.with(port: 9) : endpoint
+    let address = isElsewhere ? endpoint.with(port: 9) : endpoint
     let section = Forger.section(later, status, at: address, claim)
-    let liar = Forger("liar")
     var packets = [liar.delta(.final, section), liar.push(section)]
     if later == id { packets.append(liar.ping(MemberKey(id), section)) }
     return packets

@@ -22,8 +22,7 @@ extension HostileTests {
     @Test(arguments: Load.allCases)
     func `A packet flood doesn't cut a node off from its cluster`(load: Load) async throws {
       let arena = try await Arena()
-      let key = MemberKey(arena.victimID)
-      let packets = Self.packets(of: load, to: key, others: arena.honest.map(\.id))
+      let packets = try Self.packets(of: load, in: arena)
       let duration = Duration.seconds(Arena.hasFullSize ? 30 : 2)
       let seen = try await arena.counter("packets")
       let drops = try await arena.counter("drops")
@@ -48,14 +47,15 @@ extension HostileTests {
       #expect(try await arena.counter("known") == 3)
     }
 
-    private static func packets(of load: Load, to key: MemberKey, others: [MemberID]) -> [[UInt8]] {
-      let stranger = Forger("stranger")
+    private static func packets(of load: Load, in arena: Arena) throws -> [[UInt8]] {
+      let (key, others) = (MemberKey(arena.victimID), arena.honest.map(\.id))
+      let stranger = try arena.admit(Forger("stranger"))
       let crowd = (0..<80).map { MemberKey(rawValue: UInt64($0) << 56) }
       switch load {
       case .noise:
         return [[UInt8](repeating: 9, count: 100)]
       case .heartbeats:
-        return [stranger.heartbeat()]
+        return [stranger.heartbeat(), Forger("unknown").heartbeat()]
       case .mixture:
         let gap = Forger.State(base: 1_000, end: 1_001, entries: [(1_001, "key", [1])])
         let sections = others.flatMap { Forger.section($0, isNamed: false, nil, gap) }
@@ -76,7 +76,7 @@ extension HostileTests {
       let arena = try await Arena(updateLimit: .seconds(240))
       let socket = RawDatagrams()
       let key = MemberKey(arena.victimID)
-      let inventions = Self.inventions(1_600, at: socket.endpoint.with(port: 9))
+      let inventions = try Self.inventions(1_600, in: arena)
       try await arena.withstand("1600 invented members", allowsDowns: true) {
         socket.send(inventions, to: arena.target, of: key)
       }
@@ -90,7 +90,7 @@ extension HostileTests {
       let arena = try await Arena(options: ["member-limit=\(limit)"])
       let socket = RawDatagrams()
       let key = MemberKey(arena.victimID)
-      let inventions = Self.inventions(1_600, at: socket.endpoint.with(port: 9))
+      let inventions = try Self.inventions(1_600, in: arena)
       try await arena.withstand("1600 members beyond a limit of \(limit)", allowsDowns: true) {
         socket.send(inventions, to: arena.target, of: key)
       }
@@ -101,12 +101,13 @@ extension HostileTests {
     }
 
     /// Packets that introduce members, a few in each.
-    private static func inventions(_ count: Int, at endpoint: Endpoint) -> [[UInt8]] {
-      stride(from: 0, to: count, by: 10).map { first in
+    private static func inventions(_ count: Int, in arena: Arena) throws -> [[UInt8]] {
+      let inventor = try arena.admit(Forger("inventor"))
+      return stride(from: 0, to: count, by: 10).map { first in
         let sections = (first..<min(first + 10, count)).flatMap {
-          Forger.section(MemberID(name: "invented-\($0)", generation: 1), at: endpoint)
+          Forger.section(MemberID(name: "invented-\($0)", generation: 1))
         }
-        return Forger("invented-\(first)").delta(.final, sections)
+        return inventor.delta(.final, sections)
       }
     }
   }

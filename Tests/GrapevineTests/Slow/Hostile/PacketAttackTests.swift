@@ -10,7 +10,7 @@ extension HostileTests {
     @Test func `Truncated packets are dropped and counted`() async throws {
       let arena = try await Arena()
       let socket = RawDatagrams()
-      let forger = Forger("forger")
+      let forger = try arena.admit(Forger("forger"))
       let key = MemberKey(arena.victimID)
       let packets = forger.oneOfEach(to: key, at: socket.endpoint)
       let drops = try await arena.counter("drops")
@@ -32,7 +32,7 @@ extension HostileTests {
       let socket = RawDatagrams()
       let count = Arena.hasFullSize ? 1_000_000 : 20_000
       let key = MemberKey(arena.victimID)
-      let packets = Forger("forger").oneOfEach(to: key, at: socket.endpoint)
+      let packets = try arena.admit(Forger("forger")).oneOfEach(to: key, at: socket.endpoint)
       let seen = try await arena.counter("packets")
       try await arena.withstand("\(count) mutated packets") {
         var random = Xoshiro256(seed: 7)
@@ -71,7 +71,7 @@ extension HostileTests {
     @Test func `Replayed packets don't roll back state`() async throws {
       let arena = try await Arena()
       let socket = RawDatagrams()
-      let spy = Forger("spy")
+      let spy = try arena.admit(Forger("spy"))
       let key = MemberKey(arena.victimID)
       // The spy becomes a member, so that it receives real gossip.
       socket.send(
@@ -97,7 +97,7 @@ extension HostileTests {
     @Test func `Packets that impersonate members do no harm`() async throws {
       let arena = try await Arena()
       let socket = RawDatagrams()
-      let stranger = MemberID(name: "stranger", generation: 1)
+      let stranger = try arena.admit(Forger("stranger")).id
       let key = MemberKey(arena.victimID)
       let names = arena.honest.map(\.id) + [arena.victimID, stranger]
       let count = Arena.hasFullSize ? 10_000 : 500

@@ -23,8 +23,8 @@ extension HostileTests {
       try await arena.exchange()
       let socket = RawDatagrams()
       var worst = (sent: 1, answered: 0, kind: UInt8(0))
-      let senders = arena.honest.map(\.id) + [MemberID(name: "stranger", generation: 1)]
-      for sender in senders {
+      let strangers = [Forger("stranger"), try arena.admit(Forger("admitted"))]
+      for sender in arena.honest.map(\.id) + strangers.map(\.id) {
         for packet in Self.questions(of: sender, to: key, arena.honest.map(\.id)) {
           socket.send(packet, to: arena.target)
           let answered = socket.settle(arena.target, of: key).reduce(0) { $0 + $1.count }

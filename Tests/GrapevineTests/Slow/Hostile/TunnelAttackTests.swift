@@ -131,7 +131,7 @@ extension HostileTests {
       async throws
     {
       let arena = try await Arena(transport: .streams)
-      // An unknown sender gets one packet per request, and small values fill that packet.
+      // An unknown address gets one packet per request, and small values fill that packet.
       try await arena.victim.ask("fill 200 100", answer: "filled")
       var dropped = 0
       // The kernel's buffer size for a connection differs between machines.
@@ -148,7 +148,7 @@ extension HostileTests {
       let deaf = DeafListeners(40)
       try await arena.withstand("40 that take tunnels and never read") {
         let askers = deaf.endpoints.map { RawTunnel(to: arena.target, from: $0) }
-        let question = Forger("asker").digest(Forger.entries())
+        let question = Forger(arena.honest[0].id).digest(Forger.entries())
         // The first peer requests more than its queue and the kernel can buffer.
         for _ in 0..<rounds {
           for (index, asker) in askers.enumerated() {

@@ -1,6 +1,7 @@
 import TestSupport
 import Glibc
 import Grapevine
+import GrapevineCore
 import GrapevineTransport
 import Testing
 
@@ -134,6 +135,18 @@ struct Arena: Sendable {
         line.text.hasPrefix("event down ")
           && members.contains { line.words[2].hasPrefix($0 + "#") }
       }
+  }
+
+  /// Returns an attacker that has introduced itself, so that the victim acts on its packets.
+  func admit(_ attacker: Forger) throws -> Forger {
+    let (socket, key) = (RawDatagrams(), MemberKey(victimID))
+    let replies = socket.send([attacker.heartbeat()], to: target, of: key)
+    let question = try #require(replies.first { $0[3] == PacketKind.ping.rawValue })
+    // An ack begins like the ping that it answers.
+    let body = question.dropFirst(PacketHeader.size).prefix(Forger.pingBody(key, 0).count)
+    let answers = socket.send([attacker.packet(.ack, Array(body))], to: target, of: key)
+    try #require(answers.contains { $0[3] == PacketKind.heartbeat.rawValue })
+    return attacker
   }
 
   /// Records a failure from the attacker's thread; the test fails when the attack is over.
