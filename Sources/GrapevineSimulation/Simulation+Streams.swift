@@ -130,7 +130,7 @@ extension Simulation {
     if let direction = connections[handle.connection]?[handle.isForward],
       direction.isFinishing, direction.pending.isEmpty
     {
-      connections[handle.connection]?[handle.isForward].isFinishing = false
+      direction.isFinishing = false
       sendClosure(.ended, handle)
     }
     guard written > 0 else { return false }
@@ -162,8 +162,8 @@ extension Simulation {
     if isThin { window = min(window, direction.congestion.chunkSizeLimit) }
     let randomSize = 1 + Int(random.below(UInt64(Self.chunkSizeLimit)))
     let size = min(randomSize, window, direction.pending.count)
-    connections[handle.connection]?[handle.isForward].unacknowledged += size
-    return connections[handle.connection]?[handle.isForward].pending.popFirst(size)
+    direction.unacknowledged += size
+    return direction.pending.popFirst(size)
   }
 
   /// Puts a chunk in flight, behind all earlier chunks.
@@ -175,10 +175,9 @@ extension Simulation {
   ) {
     guard let direction = connections[handle.connection]?[handle.isForward] else { return }
     let arrival = max(time + delay, direction.lastArrival)
-    connections[handle.connection]?[handle.isForward].lastArrival = arrival
-    connections[handle.connection]?[handle.isForward].inFlight
-      .append(Connection.Chunk(content: content, arrival: arrival, isLocal: isLocal))
-    if direction.scheduledAt == nil, direction.inFlight.isEmpty {
+    direction.lastArrival = arrival
+    direction.inFlight.append(.init(content: content, arrival: arrival, isLocal: isLocal))
+    if direction.scheduledAt == nil, direction.inFlight.count == 1 {
       scheduleChunk(handle, at: arrival)
     }
   }

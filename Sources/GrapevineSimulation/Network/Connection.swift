@@ -54,7 +54,8 @@ struct Connection {
     case closed(StreamClosure)
   }
 
-  struct Direction {
+  /// A class, so that a copy of a connection never makes a write copy the queues.
+  final class Direction {
     /// The bytes that the process has queued but not yet written to its socket.
     var pending = PeekableQueue<UInt8>()
     /// Whether the connection closes once `pending` has been sent.
