@@ -11,6 +11,8 @@ import Synchronization
 final class NodeHub: Sendable {
   private struct State {
     var subscribers = ObjectList<Subscriber>()
+    /// The subscribers whose queues have overflowed during the engine's current input.
+    var overflowed: ObjectList<Subscriber> = ObjectList()
     /// The number of subscribers that take events about keys.
     var entrySubscriberCount: Int = 0
     /// Callbacks that `deliver` runs after waking the subscribers.
@@ -19,6 +21,7 @@ final class NodeHub: Sendable {
 
   private let state = Locked(State())
   private let needsDelivery = Atomic(false)
+  private let needsSnapshot: Atomic<Bool> = Atomic(false)
   private let drainOverruns = Atomic(0)
   private let name: String
   /// How far the node has come in leaving or closing; no other lock is acquired under this one.
@@ -109,7 +112,10 @@ extension NodeHub: NodeRuntimeDelegate {
     state.withLock { state in
       switch event {
       case .member(let event):
-        for case let subscriber? in state.subscribers.slots { subscriber.queue.append(event) }
+        for case let subscriber? in state.subscribers.slots where subscriber.queue.append(event) {
+          state.overflowed.insert(subscriber)
+          needsSnapshot.store(true, ordering: .relaxed)
+        }
         views.collect(event)
         if event.mayChangePeers { peerPublisher.recordChange() }
       case .joining(let action):
@@ -148,6 +154,13 @@ extension NodeHub: NodeRuntimeDelegate {
     log.collect(event)
     journal?.record(event, now: now)
     needsDelivery.store(true, ordering: .sequentiallyConsistent)
+  }
+
+  func finishCollecting(in engine: borrowing Engine, now: Instant) {
+    guard needsSnapshot.exchange(false, ordering: .relaxed) else { return }
+    for subscriber in state.withLock({ exchange(&$0.overflowed, with: ObjectList()) }) {
+      subscriber.queue.recordSnapshot(engine, now: now)
+    }
   }
 
   func collectOwnChanges(after version: Version, in engine: borrowing Engine) -> Bool {

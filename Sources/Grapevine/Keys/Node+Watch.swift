@@ -10,7 +10,8 @@ extension Node {
   /// - Complexity: O(n log(n)) in the number of members.
   @discardableResult
   public func watch(_ watcher: some Watcher) -> (members: [Member], token: WatchToken) {
-    let subscriber = Subscriber(queue: makeQueue(), thread: loop.delivery) { watcher.receive($0) }
+    let queue = makeQueue(canCatchUp: true)
+    let subscriber = Subscriber(queue: queue, thread: loop.delivery) { watcher.receive($0) }
     let members = runtime.members { hub.add(subscriber) }
     return (members, WatchToken(subscriber: subscriber, hub: hub))
   }
@@ -49,6 +50,7 @@ extension Node {
 
   func makeQueue(
     wantsEntries: Bool = true,
+    canCatchUp: Bool = false,
     accepts: @escaping @Sendable (Event) -> Bool = { _ in true }
   ) -> EventQueue {
     EventQueue(
@@ -57,6 +59,7 @@ extension Node {
       runtime: runtime,
       log: log,
       wantsEntries: wantsEntries,
+      canCatchUp: canCatchUp,
       accepts: accepts
     )
   }

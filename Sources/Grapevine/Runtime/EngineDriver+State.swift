@@ -63,6 +63,7 @@ extension EngineDriver.State {
       delegate?.collect(event, now: now)
       work.delegate = delegate
     }
+    work.delegate?.finishCollecting(in: engine, now: now)
     let (version, hasDatagrams) = engine.outputInPlace
     if version != reportedVersion {
       if delegate?.collectOwnChanges(after: reportedVersion, in: engine) == true {

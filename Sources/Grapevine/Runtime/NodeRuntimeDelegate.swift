@@ -7,6 +7,8 @@ package protocol NodeRuntimeDelegate: AnyObject, Sendable {
   var wantsEntries: Bool { get }
   /// Receives each event in order, under the engine's lock, and must only enqueue the event.
   func collect(_ event: EngineEvent, now: Instant)
+  /// Called under the same lock after the last event, when the engine's state matches the events.
+  func finishCollecting(in engine: borrowing Engine, now: Instant)
   /// Called under the engine's lock when the node's own state has changed after `version`.
   ///
   /// Returns whether `deliver` must be called.
@@ -33,6 +35,7 @@ package protocol NodeRuntimeDelegate: AnyObject, Sendable {
 
 extension NodeRuntimeDelegate {
   package var wantsEntries: Bool { true }
+  package func finishCollecting(in engine: borrowing Engine, now: Instant) {}
   package func collectOwnChanges(after version: Version, in engine: borrowing Engine) -> Bool {
     false
   }

@@ -16,6 +16,9 @@ final class Subscriber: Sendable {
     let nanoseconds: Atomic<UInt64> = Atomic(0)
   }
 
+  /// Makes the watcher whose `didMiss` is running get the missed changes as events.
+  @TaskLocal static var requestCatchUp: (@Sendable () -> Void)?
+
   /// How long a call may take before the watcher counts as stuck.
   private static let stuckThreshold: TimeAmount = .seconds(1)
 
@@ -29,10 +32,22 @@ final class Subscriber: Sendable {
   init(queue: EventQueue, thread: DeliveryThread, handler: @escaping @Sendable (Notice) -> Void) {
     self.queue = queue
     delivery = Delivery(thread: thread, hasPending: { queue.hasPending }) { [call] in
-      guard case .deliver(let notice) = queue.next() else { return false }
-      call.nanoseconds.store(MonotonicClock.now().nanoseconds, ordering: .relaxed)
-      handler(notice)
-      call.nanoseconds.store(0, ordering: .relaxed)
+      func run(_ notice: Notice) {
+        call.nanoseconds.store(MonotonicClock.now().nanoseconds, ordering: .relaxed)
+        handler(notice)
+        call.nanoseconds.store(0, ordering: .relaxed)
+      }
+      switch queue.next() {
+      case .wait, .finish: return false
+      case .deliver(let event): run(.event(event))
+      case .report(let gap):
+        let catchesUp = Locked(false)
+        let request: @Sendable () -> Void = { catchesUp.withLock { $0 = true } }
+        Self.$requestCatchUp.withValue(request) {
+          run(.missed(count: gap.count, members: gap.members))
+        }
+        queue.finishReport(of: gap, catchesUp: catchesUp.withLock { $0 })
+      }
       return true
     }
   }
@@ -78,7 +93,10 @@ final class Subscriber: Sendable {
   func next() async -> Notice? {
     while !Task.isCancelled {
       switch queue.next() {
-      case .deliver(let notice): return notice
+      case .deliver(let event): return .event(event)
+      case .report(let gap):
+        queue.finishReport(of: gap, catchesUp: false)
+        return .missed(count: gap.count, members: gap.members)
       case .finish: return nil
       case .wait: await readers.wait { queue.isReady }
       }

@@ -34,7 +34,8 @@ public protocol Watcher: Sendable {
   func didFindNameConflict(with rival: MemberID, at address: Endpoint)
   /// The watcher was too slow, and `count` events were dropped.
   ///
-  /// `members` is a fresh snapshot; events resume from it.
+  /// `members` is a fresh snapshot; events resume from it. Without this method, the watcher gets
+  /// the difference as ordinary events.
   func didMiss(_ count: Int, members: [Member])
 }
 
@@ -59,8 +60,8 @@ extension Watcher {
   public func didReplace(_ old: MemberID, by new: MemberID) {}
   /// Does nothing.
   public func didFindNameConflict(with rival: MemberID, at address: Endpoint) {}
-  /// Does nothing.
-  public func didMiss(_ count: Int, members: [Member]) {}
+  /// Makes the node call the other methods with what has changed meanwhile.
+  public func didMiss(_ count: Int, members: [Member]) { Subscriber.requestCatchUp?() }
 }
 
 extension Watcher {
