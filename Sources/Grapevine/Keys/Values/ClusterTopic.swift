@@ -56,8 +56,7 @@ extension Node {
 
   /// Sends a value to one member, and returns once a receiver on that member has accepted it.
   ///
-  /// The call succeeds even if the receiver can't decode the value. To detect that, use a
-  /// ``ClusterQuestion`` instead.
+  /// The call fails with the reason `handlerFailed` if no receiver can decode the value.
   ///
   /// - Throws: ``NodeError`` with one of these codes:
   ///   - `sendFailed` if the member didn't accept the message. The cause is a
@@ -82,7 +81,8 @@ extension Node {
 
   /// Calls `handler` with each new value on `topic` and the value's sender, one value at a time.
   ///
-  /// A message that can't be decoded is skipped, and reported in the log and the metrics.
+  /// A message that can't be decoded is skipped, and reported in the log and the metrics. If it
+  /// came from a `send`, that call fails.
   ///
   /// If messages were missed, `onMissed` is called in their place with their number. If `onMissed`
   /// is nil, the node logs a warning instead.
@@ -94,13 +94,25 @@ extension Node {
     _ handler: @escaping @Sendable (Value, _ sender: MemberID) async -> Void,
     onMissed: (@Sendable (_ count: Int) async -> Void)? = nil
   ) throws(NodeError) -> WatchToken {
-    let decoder = ReportingDecoder(topic.codec, hub: hub)
-    let decoding: @Sendable (ClusterMessage) async -> Void = { message in
-      guard case .success(let value) = Result(catching: { try decoder.decode(message) }) else {
-        return
+    let (decoder, router) = (ReportingDecoder(topic.codec, hub: hub), hub.messages)
+    let check: Listener.Check = { send in
+      Task.detached {
+        let result = Result { try decoder.decodeQuietly(send.call.message.payload) }
+        router.settle(send, refusal: result.refusal)
       }
-      await handler(value, message.sender)
     }
-    return try receive(topic.name, decoding, onMissed: onMissed)
+    return try receive(topic.name, check: check, onMissed: onMissed) { message, send in
+      let result = Result { try decoder.decode(message) }
+      if let send { router.settle(send, refusal: result.refusal) }
+      if case .success(let value) = result { await handler(value, message.sender) }
+      return result.refusal ?? .accepted
+    }
+  }
+}
+
+extension Result {
+  /// The refusal of a `send` whose decoding has this result.
+  fileprivate var refusal: CallResponse? {
+    if case .failure(let error) = self { .failure(error) } else { nil }
   }
 }

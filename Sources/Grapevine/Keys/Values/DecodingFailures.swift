@@ -57,12 +57,16 @@ struct ReportingDecoder<Value: Sendable>: Sendable {
   /// Decodes a value of the key or topic `name`.
   func decode(_ bytes: [UInt8], of name: String, from member: MemberID) throws -> Value {
     do {
-      return try codec.decode(bytes)
+      return try decodeQuietly(bytes)
     } catch {
-      let error: any Error = UndecodableValue(error) ?? error
       failures.record(error, type: Value.self, of: name, from: member)
       throw error
     }
+  }
+
+  /// Decodes a value without reporting a failure.
+  func decodeQuietly(_ bytes: [UInt8]) throws -> Value {
+    do { return try codec.decode(bytes) } catch { throw UndecodableValue(error) ?? error }
   }
 
   func decode(_ message: ClusterMessage) throws -> Value {

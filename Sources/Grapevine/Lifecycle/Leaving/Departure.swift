@@ -25,6 +25,7 @@ struct Departure: Sendable {
     guard !hub.isLeaving else { return await afterDrain() }
     // A handler that makes its node leave must not wait for itself.
     HandlerContext.current?.abandon()
+    hub.messages.changeReceivers { for listener in $0.allListeners { listener.abandonIfCurrent() } }
     let rings = node.joinedRings.withLock { Array($0) }
     if drain > .zero {
       try node.announceLeaving()
@@ -74,10 +75,19 @@ struct Departure: Sendable {
       atMost: Self.timeout - Self.queueTimeout,
       for: !router.inspectReceivers(\.hasOpenQuestions)
     )
-    var unreadCount: Int { router.inspectReceivers(\.unreadCount) }
-    guard unreadCount > 0 else { return }
-    while case let count = unreadCount, count > 0 {
-      guard await wait(atMost: max(Self.timeout, drain), for: unreadCount < count) else {
+    for listener in router.inspectReceivers(\.allListeners) { await finishSends(of: listener) }
+  }
+
+  /// Waits for the sends that a receiver has accepted, since their senders rely on that.
+  ///
+  /// The program's own loop may never read again, so it must make progress.
+  private func finishSends(of listener: Listener) async {
+    if listener.hasHandler {
+      await hub.messages.progress.wait(for: !hub.isMember || !listener.isFinishingSends)
+    }
+    while case let count = listener.unfinishedCount, count > 0, hub.isMember, !Task.isCancelled {
+      guard await wait(atMost: max(Self.timeout, drain), for: listener.unfinishedCount < count)
+      else {
         let fix = "pass a longer drain, read the topic until the node has left, or cancel it"
         return node.log.write(
           .warning,
@@ -86,7 +96,6 @@ struct Departure: Sendable {
         )
       }
     }
-    await wait(atMost: Self.queueTimeout, for: router.inspectReceivers(\.isIdle))
   }
 
   private func handOverVote() async {

@@ -34,8 +34,9 @@ extension Node {
   ///    the live members have its keys and messages.
   /// 6. It notifies live members until three have acknowledged the leave.
   ///
-  /// Each wait in steps 4 and 5 ends after ten seconds. After leaving, the node still forwards
-  /// updates until you close it.
+  /// The node waits for a `receive` handler until it has finished its sends. Each other wait in
+  /// steps 4 and 5 ends after ten seconds. After leaving, the node still forwards updates until you
+  /// close it.
   ///
   /// If you call this method again, both calls get the same outcome. The drain period that ends
   /// first applies.

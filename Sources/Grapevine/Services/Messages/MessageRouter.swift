@@ -173,6 +173,12 @@ extension MessageRouter {
     return item
   }
 
+  /// Records whether a receiver could decode a `send`.
+  func settle(_ offer: SendOffer, refusal: CallResponse?) {
+    let responses = offer.settle(refusal: refusal)
+    if !responses.isEmpty { changeReceivers { $0.responses += responses } }
+  }
+
   func recordSent(on topic: String) {
     topics?.record(topic) { $0.sent.add(1, now: MonotonicClock.now()) }
   }

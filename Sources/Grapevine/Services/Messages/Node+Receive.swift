@@ -14,9 +14,16 @@ extension Node {
   ///
   /// - Throws: ``NodeError`` with the code `invalidMessage` if the topic is empty or too long.
   public func messages(_ topic: String) throws(NodeError) -> Messages {
-    try check(topic: topic)
+    try messages(topic, hasHandler: false, check: nil)
+  }
+
+  private func messages(_ topic: String, hasHandler: Bool, check: Listener.Check?) throws(NodeError)
+    -> Messages
+  {
+    try self.check(topic: topic)
     let inbox = Inbox<Listener.Element>(limit: watcherQueueLimit, byteLimit: watcherQueueByteLimit)
-    return Messages(Listener(inbox), topic: topic, router: hub.messages)
+    let listener = Listener(inbox, hasHandler: hasHandler, check: check)
+    return Messages(listener, topic: topic, router: hub.messages)
   }
 
   /// Calls `handler` with each message on `topic` from now on, one at a time.
@@ -32,7 +39,20 @@ extension Node {
     _ handler: @escaping @Sendable (ClusterMessage) async -> Void,
     onMissed: (@Sendable (_ count: Int) async -> Void)? = nil
   ) throws(NodeError) -> WatchToken {
-    let messages = try messages(topic)
+    try receive(topic, check: nil, onMissed: onMissed) { message, _ in
+      await handler(message)
+      return .accepted
+    }
+  }
+
+  /// Runs a receiver; with a `check`, `handler` must settle each `send` before it does any work.
+  func receive(
+    _ topic: String,
+    check: Listener.Check?,
+    onMissed: (@Sendable (_ count: Int) async -> Void)?,
+    _ handler: @escaping @Sendable (ClusterMessage, SendOffer?) async -> CallResponse
+  ) throws(NodeError) -> WatchToken {
+    let messages = try messages(topic, hasHandler: true, check: check)
     let problem = ProblemList.Key(.stuck, topic, variant: "receiver")
     let watchdog = Watchdog(on: loop) { [failures = hub.failures] in
       failures.record(
@@ -43,20 +63,17 @@ extension Node {
         ["topic": topic, "fix": "find out what the handler waits for"]
       )
     }
-    let task = Task { [log, tracer = hub.messages.tracer] in
+    let read: @Sendable () async -> Void = { [log, tracer = hub.messages.tracer] in
       defer { watchdog.stop() }
-      while let (notice, call) = await messages.next() {
+      while let (notice, send) = await messages.next() {
         watchdog.beginRun()
         defer { if watchdog.endRun() { log.problems.end(problem) } }
         switch notice {
         case .message(let message):
-          if let tracer, let call {
-            _ = await tracer.trace(call) {
-              await handler(message)
-              return .accepted
-            }
+          if let tracer, let send {
+            _ = await tracer.trace(send.call) { await handler(message, send) }
           } else {
-            await handler(message)
+            _ = await handler(message, send)
           }
         case .missed(let count):
           guard await onMissed?(count) == nil else { continue }
@@ -64,6 +81,7 @@ extension Node {
         }
       }
     }
+    let task = Listener.$current.withValue(messages.listener) { Task { await read() } }
     hub.messages.addHandler(task, cancelsAtEnd: false)
     return WatchToken { [cancel = messages.cancel] in
       task.cancel()

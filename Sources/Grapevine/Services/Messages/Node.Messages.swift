@@ -8,7 +8,7 @@ extension Node {
   /// place of further broadcasts, and incoming `send` calls fail. The sequence ends when the node
   /// is closed or loses its name, after delivering the messages that are already queued.
   public struct Messages: AsyncSequence, Sendable {
-    private let listener: Listener
+    let listener: Listener
     private let router: MessageRouter
     private let lifetime: Lifetime
     /// Ends the subscription, and drops the queued messages.
@@ -23,11 +23,17 @@ extension Node {
     }
 
     /// Creates an iterator; each notice goes to only one of a sequence's iterators.
-    public func makeAsyncIterator() -> Iterator { Iterator(messages: self) }
+    public func makeAsyncIterator() -> Iterator {
+      let loop = Lifetime { [listener, router] in router.changeReceivers { _ in listener.abandon() }
+      }
+      return Iterator(messages: self, loop: loop)
+    }
 
     /// An iterator over the notices.
     public struct Iterator: AsyncIteratorProtocol {
       fileprivate let messages: Messages
+      /// Tells a leaving node when the program's loop has ended.
+      fileprivate let loop: Lifetime
 
       /// Returns the next notice, or nil once the sequence has ended or the task is cancelled.
       public mutating func next(
@@ -37,14 +43,14 @@ extension Node {
       }
     }
 
-    /// Returns the next notice, with its call if it came from a `send`.
-    func next() async -> (notice: ClusterMessage.Notice, call: IncomingCall?)? {
+    /// Returns the next notice, with its offer if it came from a `send`.
+    func next() async -> (notice: ClusterMessage.Notice, send: SendOffer?)? {
       defer { withExtendedLifetime(lifetime) {} }
       while let item = await router.next(of: listener) {
         switch item {
         case .missed(let count): return (.missed(count: count), nil)
         case .element((let message, let send)):
-          if send?.isAccepted ?? true { return (.message(message), send?.call) }
+          if send?.isReadable ?? true { return (.message(message), send) }
         }
       }
       return nil

@@ -23,8 +23,7 @@ struct Receivers {
 
   var hasOpenQuestions: Bool { runningResponders.contains { !$0.read { $0.isIdle } } }
 
-  /// The number of accepted `send` messages that haven't been read yet.
-  var unreadCount: Int { listeners.values.joined().reduce(0) { $0 + $1.unreadCount } }
+  var allListeners: [Listener] { Array(listeners.values.joined()) }
 
   /// The number of receivers and queued messages of a topic.
   struct Queues {
@@ -52,23 +51,19 @@ struct Receivers {
     inbox.finish()
     wake(inbox.readers)
   }
-
-  private mutating func refuse(_ calls: [IncomingCall]) {
-    responses += calls.map { (.noListener, $0) }
-  }
 }
 
 // MARK: Incoming messages
 
 extension Receivers {
   mutating func enqueue(_ call: IncomingCall, nodeIsCalling: Bool, now: Instant) {
-    guard !refusesCalls else { return refuse([call]) }
+    guard !refusesCalls else { return responses.append((.noListener, call)) }
     guard call.isQuestion else {
       return enqueue(call.message, as: PendingSend(call), nodeIsCalling: nodeIsCalling)
     }
     guard let responder = responders[NameKey(name: call.message.topic)] else {
       unheardCount += 1
-      return refuse([call])
+      return responses.append((.noListener, call))
     }
     if !responder.receive(call, now: now, &self) { overflowCount += 1 }
   }
@@ -117,7 +112,7 @@ extension Receivers {
   }
 
   mutating func refuseQueuedSends() {
-    for listener in backloggedListeners { refuse(listener.dropUnacceptedSends()) }
+    for listener in backloggedListeners { responses += listener.dropUnacceptedSends() }
   }
 }
 
@@ -133,8 +128,7 @@ extension Receivers {
     listeners[topic]?.remove(listener)
     if listeners[topic]?.isEmpty == true { listeners[topic] = nil }
     backloggedListeners.remove(listener)
-    refuse(listener.dropUnacceptedSends())
-    listener.inbox.removeAll()
+    responses += listener.removeAll()
     finish(listener.inbox)
   }
 

@@ -47,16 +47,58 @@ import Testing
     #expect(count.withLock { $0 } == 20)
   }
 
-  @Test(.slow) func `A long drain period lets a slow receiver read all sends`() async throws {
+  @Test(.slow) func `Leaving waits for a handler's accepted sends, however long they take`()
+    async throws
+  {
     let node = try makeNode("a")
     let seen = Locked<[String]>([])
     try node.receive("t") { message in
-      seen.withLock { $0.append(message.text) }
       if message.text == "slow" { try? await Task.sleep(for: .seconds(13)) }
+      seen.withLock { $0.append(message.text) }
     }
     for text in ["slow", "next"] { try await node.send("t", text, to: "a", timeout: endless) }
-    try await node.leave(drain: endless)
+    try await node.leave()
     #expect(seen.withLock { $0 } == ["slow", "next"])
+  }
+
+  @Test(.slow) func `Leaving waits for the send that a loop is working on`() async throws {
+    let node = try makeNode("a")
+    let (messages, isDone) = (try node.messages("t"), Locked(false))
+    let loop = Task {
+      for await _ in messages {
+        try await Task.sleep(for: .seconds(5))
+        isDone.withLock { $0 = true }
+      }
+    }
+    defer { loop.cancel() }
+    try await node.send("t", "", to: "a", timeout: endless)
+    try await node.leave()
+    #expect(isDone.withLock { $0 })
+  }
+
+  @Test(.slow) func `A receiver that makes its node leave doesn't wait for itself`() async throws {
+    let node = try makeNode("a")
+    try node.receive("t") { [weak node] _ in
+      async let report = node?.leave()
+      _ = try? await report
+    }
+    try await node.send("t", "", to: "a", timeout: endless)
+    try await eventually("it has left") { node.localMember.hasLeft }
+  }
+
+  @Test(.slow, arguments: [true, false])
+  func `Leaving doesn't wait for a loop that has ended, or that leaves`(isInLoop: Bool) async throws
+  {
+    let sink = Warnings()
+    let node = try makeNode("a") { $0.logSink = sink }
+    let messages = try node.messages("t")
+    async let sent: Void = node.send("t", "", to: "a", timeout: endless)
+    for await _ in messages.prefix(1) where isInLoop { try await node.leave() }
+    try await sent
+    try await node.leave()
+    node.close()
+    #expect(sink.count(of: "leaving with unread") == 0)
+    withExtendedLifetime(messages) {}
   }
 
   @Test(.slow) func `A leaving node refuses calls that no handler started in time`() async throws {

@@ -89,13 +89,51 @@ import Testing
       try b.receive(topic) { value, sender in
         seen.withLock { $0.append("\(sender.name) \(value.url)") }
       }
-      try await a.send("t", "{", to: "node-2", timeout: testTimeout)
+      let error = await #expect(throws: NodeError.self) {
+        try await a.send("t", "{", to: "node-2", timeout: testTimeout)
+      }
+      #expect(error?.failure == .handlerFailed)
       try await a.send(topic, Instance(url: "sent"), to: "node-2", timeout: testTimeout)
       try a.broadcast(topic, Instance(url: "broadcast"))
       try await cluster.until(seen.withLock { $0 }, timeout: testTimeout) {
         $0 == ["node-1 sent", "node-1 broadcast"]
       }
       #expect(b.metrics.undecodableValueCount == 1)
+    }
+  }
+
+  @Test func `A send succeeds if one of its receivers can decode it`() async throws {
+    try await withTestCluster(size: 2, configure: tolerateStalls) { cluster in
+      let (a, b) = (cluster.nodes[0], cluster.nodes[1])
+      let seen = Locked<[String]>([])
+      try b.receive(ClusterTopic<Int>("t")) { value, _ in seen.withLock { $0.append("\(value)") } }
+      try b.receive(ClusterTopic<Bool>("t")) { value, _ in seen.withLock { $0.append("\(value)") } }
+      for text in ["7", "true"] { try await a.send("t", text, to: "node-2", timeout: testTimeout) }
+      await #expect(throws: NodeError.self) {
+        try await a.send("t", "neither", to: "node-2", timeout: testTimeout)
+      }
+      try await cluster.until(seen.withLock { $0 }, timeout: testTimeout) {
+        $0.sorted() == ["7", "true"]
+      }
+    }
+  }
+
+  @Test func `A typed receiver that is busy with a call still judges each send`() async throws {
+    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+      let (node, topic) = (cluster.nodes[0], ClusterTopic<Int>("t"))
+      let seen = Locked<[String]>([])
+      try node.receive(topic) { [weak node] value, _ in
+        for text in value == 0 ? ["1", "two", "3"] : [] {
+          let sent: Void? = try? await node?.send("t", text, to: "node-1", timeout: testTimeout)
+          if sent == nil { seen.withLock { $0.append("no \(text)") } }
+        }
+        seen.withLock { $0.append("\(value)") }
+      }
+      try node.broadcast(topic, 0)
+      try await cluster.until(seen.withLock { $0 }, timeout: testTimeout) {
+        $0 == ["no two", "0", "1", "3"]
+      }
+      #expect(node.metrics.undecodableValueCount == 1)
     }
   }
 
