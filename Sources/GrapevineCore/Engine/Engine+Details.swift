@@ -21,7 +21,7 @@ extension Engine {
     rings: [LockScope]
   ) -> (count: Int, entries: [EntryPreview]) {
     guard let slot = node.members.slot(of: MemberKey(member)) else { return (0, []) }
-    let state = node.members.state(slot)
+    let state = node.members.state(slot).visible
     let isLarge = state.entryCount > max(limit, 100)
     var (count, entries) = (0, [EntryPreview]())
     state.forEach { entry in

@@ -44,9 +44,10 @@ extension Engine {
     case .digest:
       let confirmed = try replication.handleDigest(bytes, reader, on: session.id, &node)
       recordConfirmedVersion(confirmed, by: peer)
-      // Trust the stream's digest over packets, because the peer may have lost its state after it
-      // sent those packets.
-      queries.replication.confirm(by: peer, version: confirmed ?? 0, &node)
+      // A peer that lacks a part of an update shows an earlier version than its digest names.
+      if confirmed == ownVersion || node.members.state(node.slot).updatedAt == 0 {
+        queries.replication.confirm(by: peer, version: confirmed ?? 0, &node)
+      }
       if !session.isInbound { inquiries.recordStreamReply(from: peer, &node) }
     case .delta:
       try handleSections(bytes, reader, from: peer, on: session.id)

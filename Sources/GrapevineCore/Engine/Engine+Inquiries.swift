@@ -27,7 +27,8 @@ extension Engine {
 
   private mutating func answer(_ request: Inquiry.Request, to peer: MemberKey) -> Inquiry.Reply {
     switch request {
-    case .version: .version(version(of: peer) ?? 0)
+    case .version:
+      .version(node.members.slot(of: peer).map { node.members.state($0).visible.version } ?? 0)
     case .lock(let lock): .lock(locks.answer(lock, to: peer, &node))
     case .locks(let batch): .locks(locks.answer(batch, to: peer, &node))
     case .lease(let lease): locks.answer(lease, to: peer, &node)

@@ -122,7 +122,8 @@ extension Engine {
 
   /// Returns an instance's entry for a key in O(1), or nil if it is missing or deleted.
   package func entry(_ key: String, of member: MemberKey) -> Entry? {
-    guard let slot = node.members.slot(of: member), let entry = node.members.state(slot).find(key),
+    guard let slot = node.members.slot(of: member),
+      let entry = node.members.state(slot).visible.find(key),
       !entry.isDeleted, !entry.isReserved
     else { return nil }
     return entry.entry

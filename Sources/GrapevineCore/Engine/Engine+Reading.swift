@@ -85,7 +85,7 @@ extension Engine {
   @inline(__always)
   package func entry(_ key: String, of name: String) -> Entry? {
     guard let member = node.members.key(named: name), let slot = node.members.slot(of: member),
-      let entry = node.members.state(slot).find(key), !entry.isDeleted, !entry.isReserved
+      let entry = node.members.state(slot).visible.find(key), !entry.isDeleted, !entry.isReserved
     else { return nil }
     return entry.entry
   }
@@ -117,7 +117,7 @@ extension Engine {
     guard let key = node.members.key(named: name), let slot = node.members.slot(of: key) else {
       return nil
     }
-    return node.members.state(slot).version
+    return node.members.state(slot).visible.version
   }
 
   /// Returns the known observers that suspect a member, or suspected it when it was declared down.
@@ -152,13 +152,14 @@ extension Engine {
     -> Member
   {
     let record = node.members[slot]
+    let visible = record.state.visible
     let elapsed = max(now, node.clock).since(record.departedAt)
     let remaining = node.configuration.memberExpiry - Duration(elapsed)
     return Member(
       id: record.id,
       address: record.endpoint,
       zone: record.state.zone,
-      version: record.state.version,
+      version: visible.version,
       hasLeft: record.status.state == .left,
       isLeaving: record.isLive
         && previews.find(ReservedKeys.leaving, of: record)?.isDeleted == false,
@@ -167,7 +168,7 @@ extension Engine {
       sealing: sealing(of: record.state),
       expiry: record.isLive ? nil : max(.zero, remaining),
       isSelf: record.key == node.key,
-      content: withEntries ? MemberEntries(record.state) : MemberEntries([])
+      content: withEntries ? MemberEntries(visible) : MemberEntries([])
     )
   }
 }
@@ -176,7 +177,7 @@ extension Engine {
   /// Returns a member's entries in O(1), or nil if the member is unknown.
   package func entrySnapshot(of member: MemberID) -> EntrySnapshot? {
     node.members.slot(of: MemberKey(member)).map {
-      EntrySnapshot(member: member, state: node.members.state($0))
+      EntrySnapshot(member: member, state: node.members.state($0).visible)
     }
   }
 }

@@ -104,6 +104,8 @@ struct InstanceHistory {
   private(set) var keyRecords: [Key] = []
   private var keyIndices: [NameKey: Int] = [:]
   private(set) var liveCount = 0
+  /// The versions of each update that has changed several keys.
+  private(set) var updates: [ClosedRange<Version>] = []
   /// A lower bound for the earliest expiry of any key.
   private var earliestExpiry = Instant.never
 
@@ -160,10 +162,16 @@ struct InstanceHistory {
       && earlier.value == later.value
   }
 
-  /// Records a change that the application made, and assigns versions as the engine does.
+  /// Records an update that the application made, and assigns versions as the engine does.
   ///
   /// `now` is the time on the owner's clock.
-  mutating func apply(_ change: Change, now: Instant) {
+  mutating func apply(_ changes: [Change], now: Instant) {
+    let first = version + 1
+    for change in changes { apply(change, now: now) }
+    if version > first { updates.append(first...version) }
+  }
+
+  private mutating func apply(_ change: Change, now: Instant) {
     switch change {
     case .set(let name, let value, let timeToLive):
       let index = index(of: name)

@@ -53,7 +53,7 @@ final class Ledger: Recorder {
 
   /// Records a successful update of a node's own state.
   func recordUpdate(_ node: Int, _ changes: [Change], reading: Instant) {
-    for change in changes { history[instances[node]].apply(change, now: reading) }
+    history[instances[node]].apply(changes, now: reading)
   }
 
   /// Imports the writes that a node made on its own: expired keys and internal entries.

@@ -1,14 +1,15 @@
 package import GrapevineCore
 package import GrapevineSimulation
 
-/// Checks that a replica has the keys that its owner had at the replica's version.
+/// Checks that a replica has its owner's keys as of its version, and never a part of an update.
 ///
 /// It trusts the engine to report whether a replica is complete.
 package final class OverwriteCheck: FullCheck, Check {
   package static var name: String { "overwrites" }
   package static var guarantee: String {
     "a replica at some version holds every key that its owner has not changed since, and a "
-      + "complete replica holds exactly what its owner held at that version"
+      + "complete replica holds exactly what its owner held at that version; no reader sees a "
+      + "part of an update"
   }
 
   /// For each key index, the version in the replica, or zero if the key is absent.
@@ -39,6 +40,9 @@ package final class OverwriteCheck: FullCheck, Check {
         guard let key = instance.write(at: entry.version)?.keyIndex else { continue }
         replicaVersions[key] = entry.version
       }
+      if let update = partialUpdate(of: instance, at: member.version) {
+        return fail(node, "shows a part of the versions \(update) of \(member.id)")
+      }
       let isComplete = engine.isReplicaComplete(MemberKey(member.id)) == true
       for (index, key) in instance.keyRecords.enumerated() {
         guard isComplete || key.version <= member.version,
@@ -53,6 +57,20 @@ package final class OverwriteCheck: FullCheck, Check {
         )
         return
       }
+    }
+  }
+
+  /// Returns a recent update of which the replica shows some changes, but not all.
+  private func partialUpdate(of instance: InstanceHistory, at version: Version)
+    -> ClosedRange<Version>?
+  {
+    instance.updates.prefix { $0.lowerBound <= version }.suffix(16).first { update in
+      update.upperBound > version
+        || update.contains { written in
+          guard let key = instance.write(at: written)?.keyIndex else { return false }
+          let shown = replicaVersions[key]
+          return shown == 0 ? !instance.wasDeleted(key, after: written - 1) : shown < written
+        }
     }
   }
 

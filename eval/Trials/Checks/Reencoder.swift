@@ -104,6 +104,7 @@ package struct Reencoder {
       Section.end(field, in: &output)
     }
     if let state = section.state { try copy(state) }
+    if section.state?.hasUpdate == true { Section.writeUpdateMark(to: &output) }
     section.exit?.write(to: &output)
     section.signal?.write(from: source, to: &output)
     Section.end(mark, in: &output)

@@ -96,6 +96,14 @@ extension Section {
     end(field, in: &bytes)
   }
 
+  /// The size of the field that ``writeUpdateMark(to:)`` writes.
+  static var updateMarkSize: Int { 4 }
+
+  /// Writes the field that sets `hasUpdate` in the state field before it.
+  package static func writeUpdateMark(to bytes: inout [UInt8]) {
+    _ = begin(tag: Tag.update, in: &bytes)
+  }
+
   /// Marks the state field at `mark` as complete: the field has all entries up to its `end`
   /// version.
   package static func markComplete(_ mark: Int, in bytes: inout [UInt8]) {

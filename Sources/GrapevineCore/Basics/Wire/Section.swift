@@ -42,6 +42,8 @@ package struct Section: Sendable {
     /// The horizon equals `end` unless the sender's replica is incomplete.
     package var horizon: Version
     package var entries: Range<Int>
+    /// Whether an update of several keys may end above `base`.
+    package var hasUpdate: Bool = false
 
     /// Whether the field only says that the version `end` exists.
     var isPointer: Bool { base == end && !isComplete && !isSnapshot }
@@ -70,6 +72,7 @@ package struct Section: Sendable {
     package static let isolation: UInt8 = 16
     /// See ``Introduction``.
     package static let introduction: UInt8 = 17
+    package static let update: UInt8 = 18
   }
 
   package static let completeFlag: UInt8 = 1
@@ -137,6 +140,7 @@ package struct Section: Sendable {
         guard case nil = exit else { throw .malformed }
         exit = try ExitMark.read(bytes, &field)
       case Tag.checked: exit?.isChecked = true
+      case Tag.update: state?.hasUpdate = true
       case Tag.turn...Tag.hints, Tag.longPiece...Tag.isolation:
         guard case nil = signal else { throw .malformed }
         signal = try Signal.read(tag, bytes, &field)

@@ -60,6 +60,8 @@ extension MemberRecord {
     let kind = state.deltaKind(for: pending.replica)
     let hasNewState = kind == .incremental && state.progress.isAhead(of: pending.replica)
     var outcome = kind == .snapshot ? SectionOutcome.needsStream : .complete
+    let hasUpdate = hasNewState && state.updatedAt > pending.replica.version
+    let limit = limit - (hasUpdate ? Section.updateMarkSize : 0)
     guard bytes.count + (hasNewState ? Section.stateOverhead : 0) <= limit else {
       bytes.removeLast(bytes.count - start)
       return .bufferFull
@@ -73,6 +75,7 @@ extension MemberRecord {
         entryLimit: entryLimit
       )
     }
+    if hasUpdate { Section.writeUpdateMark(to: &bytes) }
     let isEmpty = !pending.needsIdentity && !pending.needsStatus && !hasNewState
     if isEmpty || (outcome == .bufferFull && !pending.needsIdentity && !pending.needsStatus) {
       bytes.removeLast(bytes.count - start)

@@ -25,7 +25,9 @@ package struct LocalState: Sendable {
     guard node.members.state(node.slot).hasCapacity(for: changes, limit: limit) else {
       throw .tooManyEntries(limit: limit)
     }
+    let base = node.ownVersion
     for change in changes { apply(change, &node) }
+    if node.ownVersion > base + 1 { node.members.update(node.slot) { $0.state.markUpdate() } }
   }
 
   /// Sets one of the library's reserved keys.

@@ -8,6 +8,9 @@ import GrapevineHashing
 struct StateContent: Sendable {
   var compacted: Version = 0
   var horizon: Version = 0
+  var updatedAt: Version = 0
+  /// The state that readers see while an update is incomplete; at most one.
+  var held: ContiguousArray<VersionedState> = []
   var zone: String?
   private(set) var tombstoneCount = 0
   /// An exclusive lower bound on the versions of all tombstones.

@@ -81,6 +81,9 @@ extension VersionedState {
       own: progress
     )
     guard acceptance == .accepted else { return acceptance }
+    if section.hasUpdate { prepareUpdate(in: section, bytes, limits: limits) }
+    let wasRecording = beginChange(&log)
+    defer { endChange(&log, wasRecording: wasRecording) }
     if version == 0 { begin(compacted: section.compacted) }
     if version >= section.compacted { adopt(compacted: section.compacted) }
     let oldVersion = version
@@ -139,6 +142,8 @@ extension VersionedState {
       // snapshot as foreign only if the horizon rules that out.
       return horizon > snapshot.progress.version ? .refused : .foreign
     }
+    let wasRecording = beginChange(&log)
+    defer { endChange(&log, wasRecording: wasRecording) }
     let previous = self
     runs = snapshot.retained[...]
     replace(
@@ -147,6 +152,8 @@ extension VersionedState {
       version: snapshot.progress.version,
       compacted: snapshot.progress.compacted
     )
+    // A snapshot doesn't say whether it has an update.
+    markUpdate()
     log.appliedCount += snapshot.entries.entryCount
     recordDifferences(from: previous, snapshot, &log)
     return .accepted

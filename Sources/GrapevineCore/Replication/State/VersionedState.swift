@@ -14,7 +14,7 @@ package struct VersionedState: Sendable {
     contents = [StateContent(hash: hash)]
   }
 
-  private var content: StateContent {
+  var content: StateContent {
     @inline(__always) _read { yield contents[0] }
     @inline(__always) _modify { yield &contents[0] }
   }
