@@ -14,7 +14,8 @@ struct ChangeFeed {
   mutating func next() throws -> [JSON] {
     let answer: JSON
     do {
-      answer = try page.get("/changes?after=\(position?.number ?? 0)", having: "instance")
+      let query = position.map { "after=\($0.number)&whole=true" } ?? "after=0"
+      answer = try page.get("/changes?\(query)", having: "instance")
     } catch {
       guard position != nil else { throw error }
       defer { isUnreachable = true }

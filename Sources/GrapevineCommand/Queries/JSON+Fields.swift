@@ -26,9 +26,11 @@ extension JSON {
     return ByteText.word(string(name) ?? value.line)
   }
 
-  /// A key's value, read from the `value` field or, for a value that isn't UTF-8, from `hex`.
+  /// A key's value or its start; a value that isn't UTF-8 is in `hex`.
   var valueBytes: [UInt8] {
-    guard let hex = string("hex") else { return Array((string("value") ?? "").utf8) }
+    guard let hex = string("hex") else {
+      return Array((string("value") ?? string("preview") ?? "").utf8)
+    }
     let digits = hex.compactMap(\.hexDigitValue)
     return (0..<digits.count / 2).map { UInt8(digits[2 * $0] << 4 | digits[2 * $0 + 1]) }
   }

@@ -8,7 +8,7 @@ final class ChangeJournal: Sendable {
     let time: Instant
     let kind: String
     let member: MemberID
-    let entry: EntryPreview?
+    var entry: EntryPreview?
     var detection: Detection?
   }
 
@@ -19,6 +19,18 @@ final class ChangeJournal: Sendable {
     /// They are separate so that a frequently changing key can't evict the record of a crash.
     var buffers: [[ChangeRecord]] = [[], []]
     var counts = [0, 0]
+    /// The size of the values in the buffer of key changes, in bytes.
+    var valueSize: Int = 0
+
+    /// Cuts the oldest values until the rest fit.
+    mutating func cutValues() {
+      for offset in buffers[1].indices where valueSize > ChangeJournal.valueSizeLimit {
+        let index = (counts[1] + offset) % buffers[1].count
+        valueSize -= buffers[1][index].entry?.value.count ?? 0
+        buffers[1][index].entry?.cut(to: ChangeJournal.textSizeLimit)
+        valueSize += buffers[1][index].entry?.value.count ?? 0
+      }
+    }
   }
 
   /// A random ID by which clients detect that the process restarted and the numbering was reset.
@@ -27,11 +39,13 @@ final class ChangeJournal: Sendable {
 
   private static var bufferCapacity: Int { 512 }
   private static var textSizeLimit: Int { 256 }
+  /// The most bytes of values that the journal keeps.
+  private static var valueSizeLimit: Int { 4 << 20 }
 
   /// Records an engine event; must be called under the engine's lock.
   func record(_ event: EngineEvent, now: Instant) {
     guard let (kind, member, entry) = event.change else { return }
-    let preview = entry.map { EntryPreview($0, limit: Self.textSizeLimit) }
+    let preview = entry.map { EntryPreview($0, limit: Self.valueSizeLimit) }
     state.withLock { state in
       // Every stream between the two processes reports the conflict again, so drop duplicates.
       if kind == "nameConflict",
@@ -52,9 +66,13 @@ final class ChangeJournal: Sendable {
       if state.counts[index] < Self.bufferCapacity {
         state.buffers[index].append(change)
       } else {
-        state.buffers[index][state.counts[index] % Self.bufferCapacity] = change
+        let place = state.counts[index] % Self.bufferCapacity
+        state.valueSize -= state.buffers[index][place].entry?.value.count ?? 0
+        state.buffers[index][place] = change
       }
       state.counts[index] += 1
+      state.valueSize += preview?.value.count ?? 0
+      if state.valueSize > Self.valueSizeLimit { state.cutValues() }
     }
   }
 
@@ -66,8 +84,8 @@ final class ChangeJournal: Sendable {
     return changes.max { $0.number < $1.number }?.detection
   }
 
-  /// Writes the changes whose number is greater than `number`.
-  func write(after number: Int, to json: inout JSONWriter) {
+  /// Writes the changes whose number is greater than `number`; long texts are cut unless `isWhole`.
+  func write(after number: Int, isWhole: Bool, to json: inout JSONWriter) {
     let (last, changes) = state.withLock {
       ($0.lastNumber, $0.buffers.joined().filter { $0.number > number })
     }
@@ -82,9 +100,11 @@ final class ChangeJournal: Sendable {
       json.add("member", change.member.name)
       json.add("generation", change.member.generation)
       if let detection = change.detection { json.add("by", detection.name) }
-      guard let entry = change.entry else { return }
+      guard var entry = change.entry else { return }
       guard change.kind == "keyDeleted" else {
-        return entry.write(to: &json, keySizeLimit: Self.textSizeLimit)
+        let limit = isWhole ? .max : Self.textSizeLimit
+        entry.cut(to: limit)
+        return entry.write(to: &json, keySizeLimit: limit)
       }
       json.add("key", entry.key)
       json.add("version", entry.version)

@@ -142,7 +142,7 @@ extension EntryPreview {
     let (isKeyTruncated, isValueTruncated) = (key.utf8.count > keySizeLimit, value.count < size)
     let text = Self.text(value, isTruncated: isValueTruncated)
     json.add("key", Self.text(key.utf8.prefix(keySizeLimit), isTruncated: isKeyTruncated))
-    json.add("value", text)
+    json.add(isValueTruncated ? "preview" : "value", text)
     json.add("size", size)
     json.add("version", version)
     json.add("truncated", isKeyTruncated || isValueTruncated)

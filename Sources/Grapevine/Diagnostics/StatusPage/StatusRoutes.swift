@@ -36,7 +36,8 @@ struct StatusRoutes: Sendable {
       guard let number = Int(request.value(of: "after") ?? "0"), number >= 0 else {
         return .error(.badRequest, "“after” must be the number of a change, such as 0")
       }
-      return .json { journal.write(after: number, to: &$0) }
+      let isWhole = try request.flag("whole") ?? false
+      return .json { journal.write(after: number, isWhole: isWhole, to: &$0) }
     case "/locks": return .json(.ok, ClusterView(of: node).writeLocks)
     case "/topics":
       let queues = node.hub.messages.inspectReceivers(\.queues)

@@ -58,7 +58,7 @@ extension LocalNode {
 /// A key and the first bytes of its value, so that previewing a large value stays cheap.
 package struct EntryPreview: Sendable {
   package let key: String
-  package let value: [UInt8]
+  package private(set) var value: [UInt8]
   /// The size of the whole value, in bytes.
   package let size: Int
   package let version: Version
@@ -68,5 +68,9 @@ package struct EntryPreview: Sendable {
     self.value = Array(value.prefix(limit))
     size = value.count
     self.version = version
+  }
+
+  package mutating func cut(to limit: Int) {
+    if value.count > limit { value = Array(value.prefix(limit)) }
   }
 }

@@ -61,6 +61,21 @@ import Testing
     let answer = try await node.get("/members")
     #expect(answer.has(#""key":"\"\\","value":"\u001b\u003c/script\u003e""#, "nosniff"))
     #expect(answer.has(#"é","size":81,"version":2,"truncated":true"#) && !answer.has("<"))
+    #expect(answer.has(#""key":"long","preview":"xé"#))
+  }
+
+  @Test(.slow) func `The change log has whole values on request, as far as they fit`() async throws
+  {
+    let node = try makePage { $0.gossip.valueSizeLimit = 1 << 20 }
+    let (short, long) = (String(repeating: "x", count: 300), String(repeating: "y", count: 1 << 20))
+    try node.set("short", short)
+    #expect(try await node.get("/changes").has(#""key":"short","preview":"#))
+    #expect(try await node.get("/changes?whole=true").has(#""value":"\#(short)""#))
+    for key in 0..<4 { try node.set("\(key)", long) }
+    let stream = RawStream(to: node.address)
+    stream.sendAll(Array("GET /changes?whole=true HTTP/1.1\nHost: localhost\n\n".utf8))
+    let bytes = try #require(stream.readToEnd(within: .seconds(60)))
+    #expect(3 << 20..<4 << 20 ~= bytes.count)
   }
 
   @Test func `The member list counts all of a member's keys but shows only the first few`()

@@ -60,7 +60,8 @@ extension PageFiles {
     const size = bytes => bytes < 1024 ? `${Math.round(bytes)} B`
       : bytes < 2 ** 20 ? `${rounded(bytes / 1024)} KiB` : `${rounded(bytes / 2 ** 20)} MiB`;
     const valueOf = entry =>
-      (entry.hex ? `0x${entry.hex}` : entry.value) + (entry.truncated ? "…" : "");
+      (entry.hex ? `0x${entry.hex}` : entry.value ?? entry.preview) +
+      (entry.truncated ? "…" : "");
     const preview = member => member.keys.map(entry => `${entry.key}=${valueOf(entry)}`).join(", ");
     const holdings = member => [
       ...member.leads.map(election => `leads ${election}`),
