@@ -148,7 +148,9 @@ extension Replication {
       && (isStuck || delta.answer != nil || !isPaced && !flow.pulls.gaps.wantsParcels)
     if takesStream {
       if !antiEntropy.awaitsStream(on: .free, node) { flow.pulls.recordStreamAttempt(at: peer) }
-      antiEntropy.requestSync(with: peer, at: source, for: .download, &node)
+      if !flow.pulls.gaps.hasRefusal {
+        antiEntropy.requestSync(with: peer, at: source, for: .download, &node)
+      }
     }
     antiEntropy.continueExchange(
       after: delta,

@@ -42,7 +42,7 @@ struct Gap: Sendable {
   var way: Way = .packets
   /// The large entry that the source has begun to send.
   var prefix: PieceAssembly.Prefix?
-  /// When a limit of this node last refused the member's state.
+  /// When a limit of this node last refused the member's state; nil once the replica has grown.
   var refusedAt: Instant?
   var isReported: Bool = false
   /// The time from which a stream may take over.
@@ -123,7 +123,7 @@ struct Gap: Sendable {
   /// Records the replica's version, and returns whether that ends the gap.
   mutating func closes(at version: Version, now: Instant) -> Bool {
     guard version > progress.version else { return version >= sign.version }
-    (progress, failures) = ((version, now), (0, 0))
+    (progress, failures, refusedAt) = ((version, now), (0, 0), nil)
     if way == .stream { way = .packets }
     return version >= sign.version || isResting
   }

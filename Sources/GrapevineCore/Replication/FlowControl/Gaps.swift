@@ -13,6 +13,8 @@ package struct Gaps: Sendable {
 
   var count: Int { gaps.count }
   var areResting: Bool { gaps.allSatisfy(\.isResting) }
+  /// Whether a download would only bring refused state again; a parcel finds out if it fits now.
+  var hasRefusal: Bool { gaps.contains { $0.refusedAt != nil } }
   var wantsParcels: Bool { gaps.contains { $0.wantsParcel && !$0.isResting } }
 
   func contains(_ key: MemberKey) -> Bool { gaps.contains { $0.key == key && !$0.isResting } }
@@ -146,6 +148,7 @@ extension Gaps {
     }
     let stalled = gaps.filter {
       $0.stallTime >= patience && node.clock.since($0.witness.at) < Gap.streamDelay
+        && $0.refusedAt == nil
     }
     return stalled.isEmpty ? nil : stalled[node.random.index(stalled.count)].witness.peer
   }
