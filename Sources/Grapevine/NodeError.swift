@@ -67,6 +67,7 @@ extension NodeError {
       case queueFull
       case sendFailed
       case notHandled
+      case unreached
       case busy
       case nameTaken
       case left
@@ -118,6 +119,8 @@ extension NodeError {
     public static let sendFailed = Code(kind: .sendFailed)
     /// A question about a key reached no handler; the reason says what stood in the way.
     public static let notHandled: Code = Code(kind: .notHandled)
+    /// A message has reached no other member, because the node is still joining or is cut off.
+    public static let unreached: Code = Code(kind: .unreached)
     /// Too many calls of this kind are in progress.
     public static let busy = Code(kind: .busy)
     /// Another live process has taken the node's name, so this node has stopped permanently.

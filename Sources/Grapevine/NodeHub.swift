@@ -121,7 +121,8 @@ extension NodeHub: NodeRuntimeDelegate {
       case .joining(let action):
         joins.collect(action)
         state.callbacks.append { [joins] in joins.perform(action) }
-      case .replicationFinished(let ticket, _): requests.report(event, on: .replication(ticket))
+      case .replicationFinished(let ticket, _), .replicationUnheard(let ticket):
+        requests.report(event, on: .replication(ticket))
       case .reachabilityChecked(let ticket, _): requests.report(event, on: .reachability(ticket))
       case .lockGranted(let id, _), .lockLost(let id, _), .lockQueued(let id):
         requests.report(event, on: .lock(id))

@@ -84,7 +84,7 @@ extension Simulation {
       nodes[node].isSuperseded = true
       recordEnd(node)
     case .member, .joinFinished, .leaveFinished, .replicationFinished, .reachabilityChecked,
-      .stateRefused,
+      .stateRefused, .replicationUnheard,
       .answersByStreamOnly, .wasPaused, .peerChanged, .lockGranted, .lockLost, .lockQueued, .detail,
       .moved,
       .addressShared, .heardButNotReached, .damped:

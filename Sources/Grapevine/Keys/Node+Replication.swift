@@ -5,9 +5,11 @@ extension Node {
   /// Waits until every live member holds this node's state up to `version`.
   ///
   /// Call this method when other members must have a change before your next step. Don't call it
-  /// after every change, because the node queries every member. The call returns immediately if no
-  /// other member is live. It doesn't wait for members that leave or go down meanwhile; it does
-  /// wait for members that join or come up again.
+  /// after every change, because the node queries every member. It doesn't wait for members that
+  /// leave or go down meanwhile; it does wait for members that join or come up again.
+  ///
+  /// The call first waits for the seeds. In a cluster of one, it then returns at once. But if the
+  /// seeds are silent, or the other members have fallen silent, some member must confirm.
   ///
   /// ```swift
   /// let version = try node.set("shard-7", "closed")
@@ -20,7 +22,7 @@ extension Node {
   /// - Returns: The version that all live members hold.
   /// - Throws: ``NodeError`` with one of these codes:
   ///   - `replicationIncomplete` if the timeout expired. ``NodeError/members`` lists the members
-  ///     that didn't confirm the version.
+  ///     that didn't confirm the version. It is empty if the node has reached nobody.
   ///   - `busy` if the number of waiting calls has reached
   ///     ``/GrapevineCore/GossipConfiguration/replicationWaitLimit``.
   ///   - `invalidChange` if the node's state hasn't reached `version`.
@@ -32,10 +34,12 @@ extension Node {
     timeout: Duration = .seconds(10)
   ) async throws(NodeError) -> Version {
     try hub.checkActive(name)
-    return try await replicate(upTo: version, timeout: timeout)
+    return try await replicate(upTo: version, timeout: timeout, needsPeer: true)
   }
 
-  func replicate(upTo version: Version?, timeout: Duration) async throws(NodeError) -> Version {
+  func replicate(upTo version: Version?, timeout: Duration, needsPeer: Bool = false)
+    async throws(NodeError) -> Version
+  {
     var wanted: Version = 0
     let event = try await hub.requests.awaitResult(from: runtime) {
       (engine, now) throws(NodeError) in
@@ -44,8 +48,17 @@ extension Node {
       guard wanted <= own else { throw .versionNotReached(wanted, own) }
       guard !engine.isAtReplicationWaitLimit else { throw .tooManyWaits(own) }
       return .replication(
-        engine.beginReplicationWait(upTo: wanted, deadline: now + timeout, now: now)
+        engine.beginReplicationWait(
+          upTo: wanted,
+          deadline: now + timeout,
+          needsPeer: needsPeer,
+          now: now
+        )
       )
+    }
+    if case .replicationUnheard? = event {
+      throw hub.endReason(name)
+        ?? NodeError(.replicationIncomplete, value: "\(wanted)", reason: "\(MessageRefusal.alone)")
     }
     guard case .replicationFinished(_, let missing)? = event else { throw .closed(name) }
     guard missing.isEmpty else { throw .replicationIncomplete(wanted, missing) }

@@ -7,6 +7,16 @@ extension Engine {
     return minority.isInMinority && isRecent ? .minority : .connected
   }
 
+  /// Whether no peer is live, although the seeds or the lost members may run.
+  package var missesPeers: Bool {
+    node.livePeerCount == 0 && (isSeeking || minority.lossCount > 0)
+  }
+
+  /// The same, except for the survivor of a pair, whose messages must go on.
+  var isCutOff: Bool { node.livePeerCount == 0 && (isSeeking || minority.isInMinority) }
+
+  private var isSeeking: Bool { isInFirstContact || joins.joining.search.isActive }
+
   /// Why the node still searches; nil if it doesn't.
   package var searchObstacle: SearchObstacle? {
     joins.joining.search.obstacle(joins.joining.seeds, node)

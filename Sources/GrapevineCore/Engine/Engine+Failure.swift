@@ -125,6 +125,7 @@ extension Engine {
     case .takeover: completeTakeover(names.handleAck(ack, &node))
     case .addressCheck: names.addressChecks.recordAck(ack.sequence, from: peer)
     case .link: replication.handleAck(ack, from: peer, networkHealth, &node)
+    case .leave where isDirect: handleLeaveAck(from: peer)
     case .relay where isDirect: inquiries.forwardAck(ack, &node)
     case .roundTrips where isDirect: queries.roundTrips.handleAck(ack, &node)
     case .damping where isDirect && detector.damping.check?.sequence == ack.sequence:

@@ -17,7 +17,7 @@ extension Engine {
     case (.leaveAcknowledged, .handshake) where session.owner == .leave:
       joins.leaving?.recordAck(from: session.peer)
       node.streams.close(id, .finish)
-      finishLeaveStream(id)
+      advanceLeave()
     case (.channel, .messaging) where session.purpose == .messages:
       guard let peer = session.peer else { throw .malformed }
       let record = try ChannelRecord.read(bytes, reader)

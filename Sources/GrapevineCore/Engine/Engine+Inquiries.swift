@@ -8,7 +8,7 @@ extension Engine {
   /// member.
   mutating func addToPendingRequests(_ key: MemberKey) {
     locks.add(key, &node)
-    queries.replication.addMember(key)
+    queries.replication.addMember(key, now: node.clock)
     joins.joining.handleNewPeer(now: node.clock)
   }
 

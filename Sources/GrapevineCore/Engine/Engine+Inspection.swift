@@ -48,6 +48,9 @@ extension Engine {
       * node.livePeerCount
   }
 
+  /// The maximum number of members that get this node's leave in packets at one deadline.
+  package var leaveNoticeLimit: Int { hasLeft ? Leaving.notifyLimit : 0 }
+
   /// The maximum number of missing seeds that the node calls at one deadline.
   package var seedCallLimit: Int { locks.isInUse ? heartbeats.seeds.count : 0 }
 

@@ -229,9 +229,12 @@ extension Engine: SelfVerifying {
       )
     }
     for wait in queries.replication.waits {
-      try require(!wait.unconfirmed.isEmpty, "a wait for replication has no members left")
       try require(
-        wait.cursor < wait.unconfirmed.count,
+        !wait.unconfirmed.isEmpty || wait.needsPeer || wait.awaitsJoin,
+        "a wait for replication has no members left"
+      )
+      try require(
+        wait.cursor < max(1, wait.unconfirmed.count),
         "a wait for replication has asked past its last member"
       )
     }

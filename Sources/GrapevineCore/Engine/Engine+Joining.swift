@@ -1,6 +1,6 @@
 // Passes inputs to ``Joining``, and carries out its steps.
 extension Engine {
-  /// Whether the node's first seeds or its first call have yet to answer or fail.
+  /// Whether the node's first seeds or its first call have yet to bring their state or fail.
   package var isInFirstContact: Bool { joins.joining.isInFirstContact }
 
   /// The last failure of each seed.
@@ -85,7 +85,7 @@ extension Engine {
   }
 
   private mutating func advanceJoining() {
-    let wasSearching = joins.joining.search.isActive
+    let (wasSearching, wasInFirstContact) = (joins.joining.search.isActive, isInFirstContact)
     // A dial can end at once, which is a new input.
     repeat {
       joins.joining.advance(waitedForNameAt: names.waitedAt, &node)
@@ -97,7 +97,12 @@ extension Engine {
         }
       }
     } while node.clock >= joins.joining.nextDue(node)
-    guard wasSearching, !joins.joining.search.isActive else { return }
+    let hasFound = wasSearching && !joins.joining.search.isActive
+    if hasFound || wasInFirstContact && !isInFirstContact {
+      queries.replication.hurry(now: node.clock)
+      messaging.handleJoin(isComplete: !isInFirstContact, &node)
+    }
+    guard hasFound else { return }
     locks.voting.canvass.isSearching = false
     locks.voting.canvass.hurry(now: node.clock)
     locks.followVoting(&node)

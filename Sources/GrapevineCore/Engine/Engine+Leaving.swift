@@ -26,6 +26,12 @@ extension Engine {
     advanceLeave()
   }
 
+  mutating func handleLeaveAck(from peer: MemberKey) {
+    guard let stream = joins.leaving?.recordAck(from: peer) else { return }
+    node.streams.close(stream, .abort)
+    advanceLeave()
+  }
+
   mutating func finishLeaveStream(_ id: StreamID) {
     if joins.leaving?.handleStreamClosed(id) == true { advanceLeave() }
   }

@@ -10,7 +10,36 @@ extension Engine {
     now: Instant
   ) throws(MessageRefusal) {
     tick(now)
-    try messaging.broadcast(payload, on: topic, &node)
+    try messaging.broadcast(payload, on: topic, isJoining: isInFirstContact, &node)
+  }
+
+  /// Tells the engine how to find out what this node's receivers on a topic have left to read.
+  package mutating func readUnread(with read: @escaping @Sendable (String, Instant) -> Unread) {
+    messaging.readUnread(with: read)
+  }
+
+  /// Throws if a broadcast that can wait should do so, for a peer or for the topic's receivers.
+  ///
+  /// ``MessageEvent/progress`` signals when to check again.
+  package mutating func checkAudience(on topic: String, heedsReceivers: Bool, now: Instant)
+    throws(MessageRefusal)
+  {
+    tick(now)
+    guard node.phase == .active else { return }
+    guard !isCutOff else { throw messaging.recordRefusal(.alone) }
+    if heedsReceivers { try messaging.checkReceivers(on: topic, &node) }
+  }
+
+  /// Throws if the node doesn't know its cluster's members yet, or has lost most of them.
+  ///
+  /// ``MessageEvent/progress`` signals when to check again.
+  package mutating func checkMembers() throws(MessageRefusal) {
+    if node.phase == .active, isInFirstContact || isCutOff { throw messaging.recordRefusal(.alone) }
+  }
+
+  /// The topics with a broadcast that has reached no member, although some should have got it.
+  package var unheardTopics: [String] {
+    node.livePeerCount > 0 || missesPeers ? messaging.unheardTopics : []
   }
 
   /// Sends a message or request to the named members.
@@ -38,6 +67,14 @@ extension Engine {
       &node
     )
   }
+
+  /// Whether no call under `callLimit` can begin.
+  package var isAtCallLimit: Bool {
+    mutating get { messaging.callCount >= node.configuration.messages.callLimit }
+  }
+
+  /// Asks for a ``MessageEvent/progress``, as a refused message does.
+  package mutating func awaitProgress() { messaging.isProgressAwaited = true }
 
   package mutating func respond(
     _ response: CallResponse,

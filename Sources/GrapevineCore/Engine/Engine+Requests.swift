@@ -76,15 +76,22 @@ extension Engine {
   /// Starts waiting until every live member has `version` of this node's state, or until
   /// `deadline`.
   ///
-  /// An event reports the outcome.
+  /// An event reports the outcome. A wait that `needsPeer` also waits for the node's first contact,
+  /// and for some member while the node ``missesPeers``.
   package mutating func beginReplicationWait(
     upTo version: Version,
     deadline: Instant,
+    needsPeer: Bool = true,
     now: Instant
   ) -> ReplicationTicket {
     tick(now)
     replication.hurry(networkHealth, &node)
-    return queries.replication.begin(version, deadline: deadline, &node)
+    let company = needsPeer ? company : nil
+    return queries.replication.begin(version, deadline: deadline, company: company, &node)
+  }
+
+  var company: ReplicationWaits.Company {
+    ReplicationWaits.Company(isJoining: isInFirstContact, missesPeers: missesPeers)
   }
 
   /// Whether the number of pending waits has reached `replicationWaitLimit`.

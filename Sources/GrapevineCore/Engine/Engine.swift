@@ -104,12 +104,13 @@ extension Engine {
     }
     if node.clock >= replication.pushesDueAt { replication.advancePushes(networkHealth, &node) }
     replication.sendDuePulls(&node)
-    ask(queries.replication.advance(&node))
+    if !queries.replication.waits.isEmpty { ask(queries.replication.advance(company, &node)) }
     if !queries.reachability.checks.isEmpty { queries.reachability.advance(&node) }
     if node.clock >= queries.checkups.nextDue { ask(queries.checkups.advance(&node)) }
     ask(locks.advance(&node))
     if node.clock >= messaging.nextDue { messaging.advance(&node) }
     advanceLeave()
+    joins.leaving?.pingSilent(&node)
     if node.clock >= replication.downloadDueAt { resumeStreams() }
   }
 

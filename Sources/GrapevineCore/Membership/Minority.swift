@@ -52,7 +52,7 @@ struct Minority: Sendable {
   /// Counts again, and forgets the old losses unless they may have a roster of their own.
   ///
   /// A lost `founder` may have one, however few are with it. None has if this side `goesOn` under a
-  /// lease.
+  /// lease. Without a lease, a lone node forgets nobody, since it may be the one that is cut off.
   mutating func review(founder: MemberKey?, goesOn: Bool, _ node: borrowing LocalNode) {
     guard !losses.isEmpty else { return self = Minority() }
     let members = node.members
@@ -63,7 +63,7 @@ struct Minority: Sendable {
       isInMinority || losses.contains { $0.member == founder }
       || losses.count == liveCount
         && losses.contains { loss in live.allSatisfy { loss.member < members.key(inSlot: $0) } }
-    guard !isOutweighed || goesOn else { return }
+    guard !isOutweighed && liveCount > 1 || goesOn else { return }
     let lifetime = Self.lossLifetime * node.interval
     hasGrown = false
     losses.removeAll { node.clock.since($0.time) >= lifetime }

@@ -5,7 +5,7 @@ extension Caller {
   /// The messages that compete for the same room; flows never block each other.
   struct Flow: Hashable, Sendable {
     enum Kind: Sendable {
-      case broadcast, call, exemptCall, response
+      case broadcast, exemptBroadcast, call, exemptCall, response
     }
 
     let kind: Kind
@@ -17,7 +17,7 @@ extension Caller {
       recipients = entry.recipients.map(NameKey.init(name:))
       kind =
         switch entry.message.target {
-        case .everyone: .broadcast
+        case .everyone: entry.message.heedsReceivers ? .broadcast : .exemptBroadcast
         case .caller: .response
         case .member, .group, .shard: entry.isExempt ? .exemptCall : .call
         }
@@ -33,7 +33,9 @@ extension Caller {
       guard error.isLackOfRoom, entry.message.waitsForRoom, now < entry.message.deadline else {
         return handleRefusal(error, of: ticket, entry)
       }
-      roomLines[Flow(entry), default: Line()].append(ticket)
+      let flow = Flow(entry)
+      if roomLines[flow] == nil { turns.add(flow) }
+      roomLines[flow, default: Line()].append(ticket)
       deadlines.set(entry.message.deadline, for: ticket)
       entries[ticket] = entry
       entries[ticket]?.stage = .awaitingRoom(error)
@@ -42,15 +44,24 @@ extension Caller {
 
   /// Sends waiting messages, one of each flow in turn, until the engine is full again.
   mutating func sendWaiting(_ engine: inout Engine) {
-    var flows = roomLines.sorted { $0.value.first ?? 0 < $1.value.first ?? 0 }.map(\.key)
-    while !flows.isEmpty { flows = flows.filter { sendFirst(of: $0, &engine) } }
+    var blocked: [Flow] = []
+    while let flow = turns.next(withCalls: !engine.isAtCallLimit) {
+      let hasMoved = sendFirst(of: flow, &engine)
+      guard roomLines[flow] != nil else { continue }
+      if hasMoved { turns.add(flow) } else { blocked.append(flow) }
+    }
+    for flow in blocked { turns.add(flow) }
+    if roomLines.isEmpty { turns = FlowTurns() } else { engine.awaitProgress() }
     mayHaveRoom = false
   }
 
   mutating func recordTimeout(of entry: Entry) {
     // It is never too late to send a broadcast.
-    guard !roomLines.isEmpty, case let flow = Flow(entry), flow.kind != .broadcast else { return }
-    roomLines[flow]?.shedder.recordTimeout(after: entry.message.deadline.since(entry.beganAt))
+    if case .everyone = entry.message.target { return }
+    guard !roomLines.isEmpty else { return }
+    roomLines[Flow(entry)]?.shedder.recordTimeout(
+      after: entry.message.deadline.since(entry.beganAt)
+    )
   }
 
   /// Returns whether a message has left the flow's line.
@@ -107,23 +118,32 @@ extension Caller.Entry {
   fileprivate func send(through engine: inout Engine, now: Instant) throws(MessageRefusal) -> Call?
   {
     switch message.target {
-    case .everyone: try engine.broadcast(message.payload, on: message.topic, now: now)
+    case .everyone:
+      try MessageRefusal.check(topic: message.topic, payloadSize: message.payload.count)
+      try engine.checkAudience(on: message.topic, heedsReceivers: message.heedsReceivers, now: now)
+      try engine.broadcast(message.payload, on: message.topic, now: now)
     case .caller(let call, let response): try engine.respond(response, to: call, now: now)
     case .member, .group, .shard:
       // The engine would report this as `down`, which leaves open whether the request arrived.
       if let holder, engine.status(of: MemberKey(holder))?.state != .alive {
         throw .unknownMember(holder.name)
       }
-      return try engine.call(
-        message.kind,
-        message.payload,
-        on: message.topic,
-        to: recipients,
-        deadline: message.deadline,
-        isNested: isExempt,
-        context: message.context,
-        now: now
-      )
+      do throws(MessageRefusal) {
+        return try engine.call(
+          message.kind,
+          message.payload,
+          on: message.topic,
+          to: recipients,
+          deadline: message.deadline,
+          isNested: isExempt,
+          context: message.context,
+          now: now
+        )
+      } catch {
+        // The seeds may still bring that member.
+        if case .unknownMember = error, holder == nil { try engine.checkMembers() }
+        throw error
+      }
     }
     return nil
   }
@@ -132,7 +152,7 @@ extension Caller.Entry {
 extension MessageRefusal {
   fileprivate var isLackOfRoom: Bool {
     switch self {
-    case .full, .queued: true
+    case .full, .queued, .unread, .alone: true
     case .invalidTopic, .tooLarge, .unknownMember, .inactive: false
     }
   }

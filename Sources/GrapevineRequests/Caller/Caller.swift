@@ -42,6 +42,7 @@ package struct Caller: Sendable {
   var holderLines: [ShardID: HolderLine] = [:]
   var unrouted: [Int] = []
   var roomLines: [Flow: Line] = [:]
+  var turns: FlowTurns = FlowTurns()
   var mayHaveRoom: Bool = false
   var deadlines: Deadlines = Deadlines()
   var now: Instant = .zero

@@ -20,6 +20,8 @@ package struct Outgoing: Sendable {
   package var kind: CallMessage.Kind = .ask
   /// Whether the message waits if the engine's queue is full.
   package var waitsForRoom: Bool = true
+  /// Whether a broadcast waits for slow receivers.
+  package var heedsReceivers: Bool = true
   /// Whether a handler makes the call while its own caller waits.
   package var isNested: Bool = false
   package var context: [UInt8] = []

@@ -112,6 +112,7 @@ extension Trace {
       ("leave", "\(acknowledged.count) of \(asked.count) acknowledged it")
     case .replicationFinished(let ticket, let missing):
       ("wait", "\(ticket.rawValue): " + (missing.isEmpty ? "replicated" : "missing \(missing)"))
+    case .replicationUnheard(let ticket): ("wait", "\(ticket.rawValue): nobody was reached")
     case .reachabilityChecked(let ticket, let found): ("reach", "\(ticket.rawValue): \(found)")
     case .answersByStreamOnly(let id): ("verdict", "\(id) answers by stream only")
     case .wasPaused(let duration): ("process", "notices that it did not run for \(duration)")

@@ -48,6 +48,55 @@ import Testing
     try simulation.requireConvergence(within: .seconds(20))
   }
 
+  @Test func `a node without TCP has its seed's state soon, and leaves soon`() throws {
+    let simulation = try formed()
+    try simulation.update(0, large(100_000))
+    simulation.add(name: "new", configuration: GossipConfiguration())
+    for path in [BlockedPath.inboundTCP, .outboundTCP] { path.apply(to: 3, in: simulation) }
+    simulation.start(3, seeds: ["\(simulation.endpoint(of: 0))"])
+    let end = try simulation.run(deadline: simulation.now + .seconds(5)) { _, _ in
+      simulation.engine(at: 3).isInFirstContact
+    }
+    #expect(end != nil && simulation.member(named: "node-0", at: 3)?.entries.count == 2)
+    simulation.leave(3)
+    try simulation.run(for: .seconds(1))
+    let counts = simulation.events(of: 3).compactMap {
+      if case .leaveFinished(_, let acknowledged) = $0.event { acknowledged.count } else { nil }
+    }
+    #expect(counts == [3] && simulation.member(named: "new", at: 0)?.hasLeft == true)
+  }
+
+  @Test func `two newcomers that list each other both wait for the state`() throws {
+    let simulation = try formed()
+    for key in 0..<30 { try simulation.set(0, "\(key)", String(repeating: "x", count: 10_000)) }
+    try simulation.requireConvergence(within: .seconds(5))
+    for name in ["a", "b"] { simulation.add(name: name, configuration: GossipConfiguration()) }
+    simulation.setBandwidth(0, bytesPerSecond: 200_000)
+    let seeds = [0, 3, 4].map { "\(simulation.endpoint(of: $0))" }
+    for node in [3, 4] { simulation.start(node, seeds: seeds) }
+    var counts: [Int: Int] = [:]
+    _ = try simulation.run(deadline: simulation.now + .seconds(20)) { _, _ in
+      for node in [3, 4] where counts[node] == nil && !simulation.engine(at: node).isInFirstContact
+      {
+        counts[node] = simulation.member(named: "node-0", at: node)?.entries.count ?? 0
+      }
+      return counts.count < 2
+    }
+    #expect(counts == [3: 30, 4: 30])
+  }
+
+  @Test func `refused state is downloaded once, and arrives when it fits`() throws {
+    let simulation = try formed { $0.remoteStateLimit = 1 << 20 }
+    for key in 0..<500 { try simulation.set(0, "\(key)", String(repeating: "x", count: 10_000)) }
+    func sentSize() -> Int { simulation.sum(\.packetBytesOut) + simulation.sum(\.streamBytesOut) }
+    try simulation.run(for: .seconds(10))
+    let before = sentSize()
+    try simulation.run(for: .seconds(70))
+    #expect(sentSize() - before < 3_000_000)
+    for key in 10..<500 { try simulation.delete(0, "\(key)") }
+    try simulation.requireConvergence(within: .seconds(90))
+  }
+
   /// Blocks a member's `paths`, and returns the node of each report that it is down.
   private func downs(
     blocking paths: [BlockedPath],

@@ -46,16 +46,31 @@ import Testing
     #expect(1 << 21...1 << 21 + 600_100 ~= peak)
   }
 
-  @Test func `An idle topic is evicted to make room for another`() throws {
-    let cluster = try MessageCluster(2) { $0.messages.topicLimit = 2 }
-    for topic in ["a", "b"] { try cluster.broadcast([topic], on: topic) }
-    #expect(throws: MessageRefusal.full(setting: "topicLimit")) {
-      try cluster.broadcast([""], on: "c")
-    }
-    try cluster.run(for: .seconds(31))
-    for topic in ["c", "a"] { try cluster.broadcast([topic], on: topic) }
+  @Test func `Channels beyond the topic limit close once all members have everything`() throws {
+    let cluster = try MessageCluster(3) { $0.messages.topicLimit = 2 }
+    cluster.simulation.isolate([2])
+    for topic in ["a", "b", "c", "d"] { try cluster.broadcast([topic], on: topic) }
+    try cluster.run(for: .seconds(10))
+    #expect(cluster.metrics(0).channelCount == 4)
+    cluster.simulation.healAll()
+    try cluster.run(atMost: .seconds(15)) { cluster.metrics(0).channelCount == 2 }
+    try cluster.broadcast(["again"], on: "a")
     try cluster.run(for: .seconds(1))
-    #expect(cluster[1] == ["a", "b", "c", "a"])
+    for node in 1...2 { #expect(cluster[node].sorted() == ["a", "again", "b", "c", "d"]) }
+  }
+
+  @Test func `Ten times as many topics as channels all get through`() throws {
+    let cluster = try MessageCluster(3) {
+      ($0.messages.topicLimit, $0.messages.channelLimit) = (2, 16)
+    }
+    let topics = MessageCluster.numbers(0..<160)
+    for topic in topics {
+      try cluster.broadcast([topic], on: topic)
+      try cluster.ask(topic, of: [1], on: topic)
+      try cluster.run(for: .milliseconds(400))
+    }
+    #expect(cluster[1] == topics && cluster[2] == topics)
+    #expect(cluster.answers.map(\.text) == topics)
   }
 
   @Test func `The channel limit applies at both senders and receivers`() throws {
@@ -63,9 +78,11 @@ import Testing
     try cluster.broadcast(["0"], by: 0)
     try cluster.broadcast(["1"], by: 1)
     #expect(throws: MessageRefusal.full(setting: "channelLimit")) { try cluster.ask("", of: [1]) }
-    try cluster.run(for: .seconds(1))
+    try cluster.run(for: .milliseconds(400))
     #expect(cluster[2] == ["0"])
     #expect(cluster.simulation.engine(at: 2).metrics.drops[.limit] > 0)
+    try cluster.run(for: .seconds(2))
+    #expect(cluster[2] == ["0", "1"])
   }
 
   @Test func `A call beyond the call limit is refused until an earlier one finishes`() throws {

@@ -44,6 +44,7 @@ package final class ExchangeCheck: FullCheck, Check {
     var replicationWaitCount: Int
     var lockPacketLimit: Int
     var seedCallLimit: Int
+    var leaveNoticeLimit: Int
     /// The number of contested names whose current holders are being probed.
     var takeoverCount: Int
   }
@@ -84,6 +85,7 @@ package final class ExchangeCheck: FullCheck, Check {
         replicationWaitCount: engine.replicationWaitCount,
         lockPacketLimit: engine.lockPacketLimit,
         seedCallLimit: engine.seedCallLimit,
+        leaveNoticeLimit: engine.leaveNoticeLimit,
         takeoverCount: max(states[node].takeoverCount, engine.takeoverCount)
       )
       states[node].limits.otherZoneCount = max(states[node].zones.named, zones.named) - 1
@@ -265,7 +267,7 @@ extension ExchangeCheck {
       // a few members whose reachability is being tested. Observers are told a new cluster ID.
       case .ping:
         load.observedCount + load.suspectedCount + load.takeoverCount + 2 * challenges + 2
-          + observerCount
+          + observerCount + load.leaveNoticeLimit
       case .pingRequest: relays + load.takeoverCount * relayCount
       // Each request may also be sent through relays.
       case .request:
@@ -273,7 +275,8 @@ extension ExchangeCheck {
           * (1 + relayCount)
       // Lock releases.
       case .reply: load.lockPacketLimit
-      case .digest, .delta, .ack: 0
+      case .ack: load.leaveNoticeLimit
+      case .digest, .delta: 0
       }
     }
 

@@ -158,7 +158,7 @@ extension Ledger {
     case .member(let event): record(event, by: node)
     case .generationRaised(let id): history.rename(instances[node], to: id)
     case .joinFinished, .leaveFinished, .replicationFinished, .reachabilityChecked, .superseded,
-      .stateRefused,
+      .stateRefused, .replicationUnheard,
       .answersByStreamOnly, .wasPaused, .peerChanged, .lockGranted, .lockLost, .lockQueued, .detail,
       .message, .moved,
       .addressShared, .heardButNotReached, .damped, .joining:

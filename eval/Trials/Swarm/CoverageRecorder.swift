@@ -114,6 +114,7 @@ final class CoverageRecorder {
     case .replicationFinished(_, let missing):
       coverage.completedReplications += missing.isEmpty ? 1 : 0
       coverage.incompleteReplications += missing.isEmpty ? 0 : 1
+    case .replicationUnheard: coverage.incompleteReplications += 1
     case .joinFinished(_, .failed): coverage.failedJoins += 1
     case .leaveFinished(let asked, let acknowledged):
       if !asked.isEmpty, acknowledged.isEmpty { coverage.unacknowledgedLeaves += 1 }

@@ -51,7 +51,11 @@ final class FailureLog: Sendable {
         as: .init(.overload, topic),
         .warning,
         "refused a call, because the topic is overloaded",
-        ["topic": topic, "fix": "speed up the handler, or spread the calls over more members"]
+        [
+          "topic": topic,
+          "fix": "speed up the handler, or add members; if it mostly waits, raise "
+            + "gossip.messages.answerLimit or its concurrencyLimit",
+        ]
       )
     }
   }

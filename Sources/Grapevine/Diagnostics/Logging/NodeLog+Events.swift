@@ -19,6 +19,7 @@ extension NodeLog {
         "a version was not replicated to all members in time",
         ["missing": "\(missing.count)"]
       )
+    case .replicationUnheard: break
     case .reachabilityChecked(_, let found):
       append(.debug, "checked whether a member can be reached", ["found": "\(found)"])
     case .answersByStreamOnly(let id):

@@ -135,6 +135,7 @@ extension Node {
     ///
     /// Further events are dropped, and the watcher gets the number of missed events and a snapshot
     /// instead. This limit and ``watcherQueueByteLimit`` also apply to each receiver of messages.
+    /// There, this one counts for each of up to 64 senders of broadcasts.
     public var watcherQueueLimit = 10_000
 
     /// The maximum bytes of keys and values queued for one watcher or event stream; 1 to

@@ -72,9 +72,10 @@ extension Node {
 
   /// Waits until the node has tried its seeds once, so that its views show the cluster.
   ///
-  /// The call returns when every seed has answered or failed. Once one seed has answered, the
-  /// others get ``joinGracePeriod``. It also covers a first ``join(_:timeout:)`` that is in
-  /// progress. If no seed answers, the call returns normally, and the node keeps trying them.
+  /// The call returns when every seed has sent its cluster's state or has failed. Once one seed has
+  /// answered, the others get ``joinGracePeriod`` to begin. The call also covers a first
+  /// ``join(_:timeout:)`` that is in progress. If no seed answers, the call returns normally, and
+  /// the node keeps trying them.
   ///
   /// - Throws: ``NodeError`` with one of these codes:
   ///   - `left`, `nameTaken` or `closed` if the node is no longer active.

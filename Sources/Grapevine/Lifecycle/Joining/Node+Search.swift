@@ -9,7 +9,7 @@ extension Node {
     runtime.inspectEngine { engine, _ in engine.searchObstacle }
   }
 
-  /// Whether the node's first seeds or its first join have yet to answer or fail.
+  /// Whether the node's first seeds or its first join have yet to bring their state or fail.
   var isInFirstContact: Bool { runtime.inspectEngine { engine, _ in engine.isInFirstContact } }
 
   /// The last failure of each seed.

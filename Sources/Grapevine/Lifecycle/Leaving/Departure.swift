@@ -52,7 +52,16 @@ struct Departure: Sendable {
     await wait(for: !hub.messages.hasOpenCalls)
     await replicate()
     await waitForDelivery()
+    let unheard = node.runtime.inspectEngine { engine, _ in engine.unheardTopics }
     let report = try await notifyMembers()
+    if let topic = unheard.first {
+      throw NodeError(
+        .unreached,
+        value: topic,
+        reason: "“\(node.name)” has left, but its last broadcasts reached no other member: "
+          + "check its seeds and the network"
+      )
+    }
     guard report.acknowledged.isEmpty else { return report }
     // A node that is cut off may have declared its peers down while it waited for them.
     let lost = node.memberSummaries.filter { $0.isDown && peers.contains($0.id) }.map(\.id)

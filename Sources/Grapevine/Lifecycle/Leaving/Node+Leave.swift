@@ -46,6 +46,8 @@ extension Node {
   /// - Throws: ``NodeError`` with one of these codes:
   ///   - `leaveFailed` if live members were notified and none acknowledged. The node has left
   ///     anyway.
+  ///   - `unreached` if a broadcast has reached no other member, although some may run. The node
+  ///     has left anyway.
   ///   - `cancelled` if the task was cancelled. If you pass `drain` and that happens before step 4,
   ///     the node remains a member that is about to leave. Otherwise it has left anyway.
   ///   - `nameTaken` if you pass `drain` and another process has taken the node's name.

@@ -27,10 +27,11 @@ final class NodeScope: Sendable {
       result = .failure(error)
       bodyError.withLock { $0 = error }
     }
-    await Task { await shutDown() }.value
+    let loss = await Task { await shutDown() }.value
     // If another process took the name, views and sequences end without an error, so `body` may
     // have returned normally. Throw the error here.
     if let reason = node.hub.endReason(node.name), reason.code == .nameTaken { throw reason }
+    if let loss, case .success = result { throw loss }
     return try result.get()
   }
 
@@ -106,15 +107,19 @@ final class NodeScope: Sendable {
     await task.value
   }
 
-  private func shutDown() async {
+  /// Returns the error of the leave if it means that broadcasts are lost.
+  private func shutDown() async -> NodeError? {
     await drain()
+    var loss: NodeError?
     do {
       if node.hub.endReason(node.name) == nil { _ = try await departure.leave() }
     } catch {
       logFailedLeave(error)
+      if error.code == .unreached { loss = error }
     }
     node.close()
     await node.endHandlers()
+    return loss
   }
 
   private func logFailedLeave(_ error: NodeError) {

@@ -23,6 +23,7 @@ import GrapevineTransport
 /// - Throws: Any error from ``Node/init(_:)`` or `body`, or ``NodeError`` with one of these codes:
 ///   - `invalidChange` if `drain` is negative.
 ///   - `nameTaken` if another process has taken the node's name.
+///   - `unreached` if a broadcast has reached no other member, although some may run.
 public func withNode<Result>(
   _ configuration: Node.Configuration = Node.Configuration(),
   drain: Duration = .seconds(1),

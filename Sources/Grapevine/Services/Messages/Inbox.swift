@@ -1,3 +1,4 @@
+import GrapevineCore
 import GrapevineTransport
 
 /// A queue of unread elements, bounded by count and size, that marks where elements were missed.
@@ -15,6 +16,19 @@ final class Inbox<Element: Sendable>: Sendable {
     /// The number of elements missed after the last item.
     var missed = 0
     var isFinished = false
+    var readCount: Int = 0
+    /// The sources of the elements since the inbox was last empty, if there are several.
+    var sources: Set<MemberID> = []
+    var lastSource: MemberID?
+
+    mutating func record(_ source: MemberID) {
+      if count == 0, !sources.isEmpty { sources = [] }
+      guard source != lastSource else { return }
+      if let lastSource, count > 0, sources.count < Inbox.sourceLimit {
+        sources.formUnion([lastSource, source])
+      }
+      lastSource = source
+    }
 
     var isReady: Bool { items.count > 0 || missed > 0 || isFinished }
 
@@ -23,7 +37,7 @@ final class Inbox<Element: Sendable>: Sendable {
         defer { missed = 0 }
         return missed > 0 ? .missed(missed) : nil
       }
-      if case .element = item { count -= 1 }
+      if case .element = item { (count, readCount) = (count - 1, readCount + 1) }
       self.size -= size
       return item
     }
@@ -42,12 +56,19 @@ final class Inbox<Element: Sendable>: Sendable {
   let limit: Int
   let byteLimit: Int
 
+  /// The most sources that get their own `limit`.
+  static var sourceLimit: Int { 64 }
+
   init(limit: Int, byteLimit: Int) {
     self.limit = limit
     self.byteLimit = byteLimit
   }
 
   var count: Int { state.withLock { $0.count } }
+
+  var progress: (unread: Unread, readCount: Int) {
+    state.withLock { (Unread(count: $0.count, size: $0.size), $0.readCount) }
+  }
 
   /// The unread elements; O(n).
   var elements: [Element] {
@@ -57,12 +78,14 @@ final class Inbox<Element: Sendable>: Sendable {
 
   /// Appends an element without waking readers, or returns false if it doesn't fit.
   ///
-  /// An empty inbox accepts an element of any size.
-  func append(_ element: Element, size: Int) -> Bool {
+  /// An empty inbox accepts an element of any size. Each `source` adds `limit` elements of room,
+  /// because senders that wait for the reader don't know of each other.
+  func append(_ element: Element, size: Int, from source: MemberID? = nil) -> Bool {
     state.withLock { state in
-      guard state.count < limit, state.count == 0 || state.size + size <= byteLimit else {
-        return false
-      }
+      if let source { state.record(source) }
+      let shareCount = source == nil ? 1 : max(1, state.sources.count)
+      guard state.count / shareCount < limit, state.count == 0 || state.size + size <= byteLimit
+      else { return false }
       if state.missed > 0 { state.items.append((.missed(state.missed), 0)) }
       state.items.append((.element(element), size))
       state.missed = 0

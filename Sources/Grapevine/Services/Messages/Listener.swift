@@ -31,6 +31,7 @@ final class Listener: Sendable {
     var responses: [(response: CallResponse, call: IncomingCall)] = []
     var shedder: LoadShedder = LoadShedder()
     var isRemoved: Bool = false
+    var watch: ReaderWatch = ReaderWatch()
 
     /// The hash of the reader's task; nil if that won't read again before the node has left.
     var reader: Int?
@@ -86,6 +87,16 @@ final class Listener: Sendable {
     state.withLock { if isHandler || $0.reader == task { $0.reader = nil } }
   }
 
+  func isRead(by task: Int?) -> Bool { task != nil && state.withLock { $0.reader } == task }
+
+  /// Returns the unread messages for which senders wait, and whether the reader has been stuck.
+  func review(now: Instant) -> (unread: Unread, hasStalled: Bool) {
+    let (unread, readCount) = inbox.progress
+    return state.withLock {
+      ($0.watch.review(unread, readCount: readCount, now: now), $0.watch.hasStalled)
+    }
+  }
+
   func abandon() { state.withLock { $0.reader = nil } }
 
   /// Drops all queued messages, and returns the refusals to send.
@@ -100,7 +111,10 @@ final class Listener: Sendable {
   func append(_ message: ClusterMessage, as send: PendingSend?) -> Bool {
     state.withLock { state in
       let offer = send.map(SendOffer.init)
-      guard inbox.append((message, offer), size: message.payload.count) else { return false }
+      let source = send == nil ? message.sender : nil
+      guard inbox.append((message, offer), size: message.payload.count, from: source) else {
+        return false
+      }
       guard let offer else { return true }
       offer.open()
       state.unaccepted.append(offer)

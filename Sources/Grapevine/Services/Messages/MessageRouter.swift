@@ -31,6 +31,7 @@ final class MessageRouter: Sendable {
   let peerPublisher: PeerPublisher
   let state: Locked<State> = Locked(State())
   let batcher: Batcher = Batcher()
+  let readers: Readers = Readers()
   let lastTicket: Atomic<Int> = Atomic(0)
 
   init(
@@ -47,6 +48,7 @@ final class MessageRouter: Sendable {
 
   func start(runtime: NodeRuntime, loop: Node.Loop) {
     state.withLock { ($0.runtime, $0.loop) = (runtime, loop) }
+    runtime.withEngine { [readers] engine, _ in engine.readUnread(with: readers.unread) }
   }
 
   func fillCounters(in metrics: inout ClusterMessage.Metrics) {

@@ -49,6 +49,21 @@ struct MessageSender: Sendable {
     guard case .sent = result else { throw error(for: result, on: message.topic) }
   }
 
+  /// Waits until the node knows its cluster's members, and returns whether it has lost all peers.
+  func waitForMembers(until deadline: Instant, topic: String) async throws(NodeError) -> Bool {
+    var missesPeers: Bool?
+    func check() -> Bool {
+      missesPeers = runtime.withEngine { engine, _ in
+        (try? engine.checkMembers()) == nil ? nil : engine.missesPeers
+      }
+      return missesPeers != nil || hub.status != .active
+    }
+    await hub.messages.progress.wait(for: check(), until: deadline, on: loop)
+    if let missesPeers { return missesPeers }
+    try hub.checkActive(name)
+    throw Task.isCancelled ? .cancelled(name) : NodeError(.alone, topic: topic, name: name)
+  }
+
   /// Sends a handler's response, and waits for room if the engine is full.
   func respond(_ response: CallResponse, to call: IncomingCall) async {
     if hub.messages.waitingCount == 0 || Task.isCancelled {
@@ -118,7 +133,8 @@ extension NodeError {
     case .invalidTopic, .tooLarge: self.init(.invalidMessage, value: topic, reason: "\(refusal)")
     case .unknownMember(let member):
       self.init(.unknownMember, value: member, reason: "this node knows no member of this name")
-    case .full, .queued: self.init(.queueFull, value: topic, reason: "\(refusal)")
+    case .full, .queued, .unread: self.init(.queueFull, value: topic, reason: "\(refusal)")
+    case .alone: self.init(.unreached, value: topic, reason: "\(refusal)")
     case .inactive(.hasLeft): self = .left(name)
     case .inactive(let error): self.init(error, name: name)
     }

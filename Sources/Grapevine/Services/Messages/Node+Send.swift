@@ -16,7 +16,7 @@ extension Node {
   ///
   /// Each member receives the message once. This node's broadcasts on one topic arrive in order. A
   /// member that is cut off for longer than `gossip.messages.retention` learns how many broadcasts
-  /// it missed.
+  /// it missed. So does a receiver that is slower than this node; to wait for it, pass a `timeout`.
   ///
   /// - Throws: ``NodeError``, in which case nothing was sent. The code is one of these:
   ///   - `queueFull` if this node sends faster than the cluster receives.
@@ -30,17 +30,19 @@ extension Node {
     hub.messages.recordSent(on: topic)
   }
 
-  /// Broadcasts a message, and waits for capacity if the send queue is full.
+  /// Broadcasts a message, and first waits for the seeds, for room and for slow receivers.
   ///
   /// - Throws: The same errors as ``broadcast(_:_:)-(String,_)``, but `queueFull` only after
-  ///   `timeout` has expired. Also ``NodeError`` with the code `cancelled` if the task was
-  ///   cancelled. In each case nothing was sent.
+  ///   `timeout` has expired. Also ``NodeError`` with the code `unreached` if the node is then cut
+  ///   off, or `cancelled` if the task was cancelled. In each case nothing was sent.
   public func broadcast(
     _ topic: String,
     _ payload: some ClusterMessage.Payload,
     timeout: Duration
   ) async throws(NodeError) {
-    try await sender.send(Outgoing(payload.payloadBytes, on: topic, to: .everyone, timeout, .wait))
+    var message = Outgoing(payload.payloadBytes, on: topic, to: .everyone, timeout, .wait)
+    message.heedsReceivers = !hub.messages.readers.mayWaitForItself(on: topic)
+    try await sender.send(message)
   }
 
   /// Sends a message to one member, and returns when a receiver on that member has accepted it.
@@ -52,6 +54,7 @@ extension Node {
   ///   - `sendFailed` if the member didn't confirm that it accepted the message. The cause is a
   ///     ``/GrapevineCore/ClusterMessage/Failure``.
   ///   - `unknownMember` if the node knows no member with this name.
+  ///   - `unreached` if it knows none, and is still joining or cut off when `timeout` expires.
   ///   - `queueFull` if the send queue is full; with `.wait`, only after `timeout` has expired.
   ///   - `invalidMessage` if the topic is empty or too long, or the payload is too large.
   ///   - `left`, `nameTaken` or `closed` if the node is no longer active.
@@ -76,8 +79,11 @@ extension Node {
   /// for failure in answers.unanswered { print(failure) }
   /// ```
   ///
-  /// - Throws: ``NodeError`` with the code `unknownMember`, `queueFull`, `invalidMessage`, `left`,
-  ///   `nameTaken`, `closed` or `cancelled`. In each case no member was asked.
+  /// The call waits for the seeds within `timeout`.
+  ///
+  /// - Throws: ``NodeError`` with the code `unreached`, `unknownMember`, `queueFull`,
+  ///   `invalidMessage`, `left`, `nameTaken`, `closed` or `cancelled`. In each case no member was
+  ///   asked.
   public func ask(
     _ topic: String,
     _ payload: some ClusterMessage.Payload,
@@ -85,8 +91,14 @@ extension Node {
     timeout: Duration = .seconds(10),
     whenFull: WhenFull = .wait
   ) async throws(NodeError) -> Answers {
-    let names = recipients.choose(from: members)
-    var call = Outgoing(payload.payloadBytes, on: topic, to: .group(names), timeout, whenFull)
+    let deadline = MonotonicClock.now() + timeout
+    // The survivor of a pair may be cut off, so its peer must show among the unanswered.
+    let missesPeers =
+      recipients.names == nil
+      ? try await sender.waitForMembers(until: deadline, topic: topic) : false
+    let names = recipients.choose(from: members, withDown: missesPeers)
+    var call = Outgoing(payload.payloadBytes, on: topic, to: .group(names), deadline: deadline)
+    call.waitsForRoom = whenFull == .wait
     let (ticket, span) = (hub.messages.makeTicket(), sender.startSpan(for: &call))
     let pending = PendingCall(ticket: ticket, byteLimit: watcherQueueByteLimit, span: span)
     do {

@@ -18,7 +18,11 @@ extension Node {
       self.listener = listener
       self.router = router
       router.changeReceivers { $0.add(listener, on: topic) }
-      cancel = { router.changeReceivers { $0.remove(listener, on: topic) } }
+      router.readers.add(listener, on: topic)
+      cancel = {
+        router.readers.remove(listener, on: topic)
+        router.changeReceivers { $0.remove(listener, on: topic) }
+      }
       lifetime = Lifetime(end: cancel)
     }
 

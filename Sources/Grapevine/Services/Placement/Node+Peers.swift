@@ -81,7 +81,7 @@ extension Node {
     peerPublisher.wake()
     log.write(.info, "changed state", ["to": state.description])
     guard liveMemberCount > 1 else { return }
-    try await waitForReplication(of: version, timeout: timeout)
+    _ = try await replicate(upTo: version, timeout: timeout)
   }
 
   /// Calls `observer` whenever ``shardMembers`` changes from now on.

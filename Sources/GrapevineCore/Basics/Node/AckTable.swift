@@ -23,6 +23,8 @@ struct AckTable: Sendable {
     case addressCheck
     /// Flow control is measuring the queue on this node's link.
     case link
+    /// This node has left, and a member doesn't answer on a stream.
+    case leave
 
     /// Whether the owner removes its entries itself, instead of letting them expire.
     ///
@@ -30,7 +32,7 @@ struct AckTable: Sendable {
     fileprivate var removesOwnEntries: Bool {
       switch self {
       case .challenge, .relay, .reach, .checkup, .takeover, .link: true
-      case .probe, .timedPing, .damping, .roundTrips, .addressCheck: false
+      case .probe, .timedPing, .damping, .roundTrips, .addressCheck, .leave: false
       }
     }
   }

@@ -6,6 +6,8 @@ package enum EngineEvent: Sendable, Hashable {
   case leaveFinished(asked: [MemberID], acknowledged: [MemberID])
   /// A wait for replication has ended; `missing` lists the live members that didn't confirm.
   case replicationFinished(ReplicationTicket, missing: [MemberID])
+  /// A wait for replication has ended while the node lacked its cluster.
+  case replicationUnheard(ReplicationTicket)
   /// A reachability check has ended.
   case reachabilityChecked(ReachabilityTicket, Reachability)
   /// A member answers on streams, but its packets don't arrive.

@@ -7,7 +7,7 @@
 /// The engine carries out the ``JoinSteps``, and its driver each ``JoinAction``. After an input,
 /// the engine calls ``advance(waitedForNameAt:_:)``.
 struct Joining: Sendable {
-  /// The node's first attempts to join, until its seeds have answered or failed.
+  /// The node's first attempts to join, until it has its seeds' state or they have failed.
   private enum FirstContact: Hashable {
     case notBegun
     case running(until: Instant)
@@ -20,6 +20,7 @@ struct Joining: Sendable {
   var steps: JoinSteps = JoinSteps()
   private var calls: [JoinCall] = []
   private var firstContact: FirstContact = .notBegun
+  private var stateWait: StateWait?
   /// Whether the rounds count on a live peer, and must hurry when the last one goes.
   private var hadPeer: Bool = false
   var dueAt: Instant = .never
@@ -31,7 +32,7 @@ struct Joining: Sendable {
 
   @inline(__always)
   func nextDue(_ node: borrowing LocalNode) -> Instant {
-    hadPeer && node.livePeerCount == 0 ? node.clock : dueAt
+    hadPeer && node.livePeerCount == 0 || stateWait?.isOutdated(node) == true ? node.clock : dueAt
   }
 
   /// Returns whether the program has asked for a dial by calling `join`.
@@ -110,7 +111,7 @@ extension Joining {
 
   /// Handles a member that has joined or come back.
   mutating func handleNewPeer(now: Instant) {
-    if search.isActive || rounds.hasStarted && !hadPeer { dueAt = now }
+    if search.isActive || isInFirstContact || rounds.hasStarted && !hadPeer { dueAt = now }
   }
 
   /// Handles the node's leave, or the loss of its name.
@@ -140,13 +141,36 @@ extension Joining {
     }
     calls.removeAll(where: \.isOver)
     guard case .running(let until) = firstContact else { return }
-    let isTrying = seeds.isConfigured && rounds.isInFirstRound || calls.contains(where: \.isTrying)
-    if isTrying, node.clock < until, node.phase == .active {
-      dueAt = min(dueAt, until)
+    if node.phase == .active, let time = continueFirstContact(until: until, node) {
+      dueAt = min(dueAt, time)
     } else {
-      firstContact = .over
+      (firstContact, stateWait) = (.over, nil)
       node.emit(.joining(.endFirstContact))
     }
+  }
+
+  /// Returns when to check the first contact again, or nil if it is over.
+  private mutating func continueFirstContact(until: Instant, _ node: LocalNode) -> Instant? {
+    if stateWait == nil {
+      var until = until
+      // Without TCP, a seed answers only in packets.
+      if until == .never,
+        seeds.endpoints.contains(where: {
+          $0 != node.endpoint && node.members.liveCount(at: $0) ?? 0 > 0
+        })
+      {
+        until = node.clock + Self.gracePeriod
+        firstContact = .running(until: until)
+      }
+      let isTrying =
+        seeds.isConfigured && rounds.isInFirstRound || calls.contains(where: \.isTrying)
+      if isTrying, node.clock < until { return until }
+      if node.streams.contains(where: { $0.owner.joinTicket != nil && $0.phase == .exchanging }) {
+        return .never
+      }
+      stateWait = StateWait(node)
+    }
+    return stateWait?.advance(node)
   }
 }
 

@@ -3,6 +3,9 @@ struct Leaving: Sendable {
   /// A notification that has not been acknowledged yet.
   private struct Unanswered: Sendable {
     let stream: StreamID
+    let member: MemberKey
+    /// When to send the notification in packets too, in case TCP is blocked.
+    var pingAt: Instant
     /// When to notify another member instead; a late acknowledgment still counts.
     let overdueAt: Instant
   }
@@ -10,6 +13,7 @@ struct Leaving: Sendable {
   private var notified: [MemberID] = []
   private var acknowledged: [MemberID] = []
   private var unanswered: [Unanswered] = []
+  private var sequence: SequenceNumber?
 
   /// The number of acknowledgments to collect, if there are that many members.
   private static let requiredAcks = 3
@@ -18,13 +22,17 @@ struct Leaving: Sendable {
   /// How many of the oldest members are candidates for a notification; the pick is random.
   private static let candidateCount = 8
 
-  /// Returns when the next notification becomes overdue.
+  /// Returns when the next notification becomes overdue, or is repeated.
   func nextDue(after now: Instant) -> Instant {
-    unanswered.reduce(.never) { $1.overdueAt > now ? min($0, $1.overdueAt) : $0 }
+    unanswered.reduce(.never) { min($0, $1.pingAt, $1.overdueAt > now ? $1.overdueAt : .never) }
   }
 
-  mutating func recordAck(from peer: MemberKey?) {
-    if let id = notified.first(where: { MemberKey($0) == peer }) { acknowledged.append(id) }
+  /// Records an acknowledgment, and returns the stream that was opened for it.
+  @discardableResult
+  mutating func recordAck(from peer: MemberKey?) -> StreamID? {
+    guard let index = unanswered.firstIndex(where: { $0.member == peer }) else { return nil }
+    acknowledged += notified.filter { MemberKey($0) == peer }
+    return unanswered.remove(at: index).stream
   }
 
   /// Handles a closed stream, and returns whether it carried a leave notification.
@@ -47,13 +55,31 @@ struct Leaving: Sendable {
       let timeout = TimeAmount(node.configuration.streamTimeout).eighth
       notified.append(record.id)
       unanswered.append(
-        Unanswered(stream: stream, overdueAt: node.clock.advanced(by: timeout))
+        Unanswered(
+          stream: stream,
+          member: record.key,
+          pingAt: node.clock.advanced(by: node.interval),
+          overdueAt: node.clock.advanced(by: timeout)
+        )
       )
     }
     let hasAnswer = !acknowledged.isEmpty
     guard unanswered.allSatisfy({ $0.overdueAt <= node.clock && hasAnswer }) else { return false }
     node.emit(.leaveFinished(asked: notified, acknowledged: acknowledged))
     return true
+  }
+
+  /// Sends each silent member this node's status in an ack, and a ping behind it.
+  mutating func pingSilent(_ node: inout LocalNode) {
+    for index in unanswered.indices where node.clock >= unanswered[index].pingAt {
+      unanswered[index].pingAt = node.clock.advanced(by: node.interval)
+      guard let slot = node.members.slot(of: unanswered[index].member) else { continue }
+      let sequence = sequence ?? node.expectAck(for: .leave)
+      self.sequence = sequence
+      let claim = node.members[node.slot].claim(now: node.clock)
+      node.acknowledge(sequence, node.key, to: node.members.endpoint(inSlot: slot), claim: claim)
+      node.ping(slot, sequence)
+    }
   }
 
   /// Returns the next live member to notify, or nil if all have been notified.

@@ -60,6 +60,10 @@ package enum MessageRefusal: Error, Sendable, Hashable, CustomStringConvertible 
   case full(setting: String)
   /// Earlier messages to the same recipients are still waiting for capacity.
   case queued
+  /// The topic's receivers have too many earlier broadcasts left to read.
+  case unread
+  /// The node is still joining, or is cut off.
+  case alone
   case inactive(StateError)
 
   package static func check(topic: String, payloadSize: Int = 0) throws(MessageRefusal) {
@@ -78,6 +82,9 @@ package enum MessageRefusal: Error, Sendable, Hashable, CustomStringConvertible 
     case .full(let setting):
       "gossip.messages.\(setting) is reached: send later, or raise the limit"
     case .queued: "earlier messages still wait for room: send later, or raise the limits"
+    case .unread: "earlier broadcasts are still unread: wait longer, or speed up the receivers"
+    case .alone:
+      "this node is still joining or is cut off from its cluster: check its seeds and the network"
     case .inactive(.hasLeft): "the node has left: it can't send any more"
     case .inactive(let error): error.description
     }

@@ -77,8 +77,10 @@ extension ClusterMessage {
     }
 
     /// Returns the names of the selected members.
-    package func choose(from members: @autoclosure () -> [Member]) -> [String] {
-      names ?? members().filter { $0.isLive && includes($0) }.map(\.name)
+    package func choose(from members: @autoclosure () -> [Member], withDown: Bool = false)
+      -> [String]
+    {
+      names ?? members().filter { ($0.isLive || withDown && $0.isDown) && includes($0) }.map(\.name)
     }
   }
 }

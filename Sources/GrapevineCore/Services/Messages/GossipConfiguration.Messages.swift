@@ -34,7 +34,9 @@ extension GossipConfiguration {
     /// The maximum number of channels in each direction, 1 to 16,777,216.
     public var channelLimit = 65_536
 
-    /// The maximum number of topics that a node broadcasts on within ``retention``, 1 to 65,536.
+    /// The number of topics whose broadcast channels stay open while idle, 1 to 65,536.
+    ///
+    /// Only an open channel tells a member that returns how many broadcasts it has missed.
     public var topicLimit = 256
 
     /// The maximum number of outstanding `send` and `ask` calls, 1 to 65,536.

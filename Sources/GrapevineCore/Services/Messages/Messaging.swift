@@ -12,8 +12,10 @@ struct Messaging: Sendable {
   private var joinedAt = Instant.never
   /// When memory was last reclaimed from the incoming channels.
   private var reclaimedAt = Instant.zero
+  /// The earliest time at which a full table of incoming channels closes its idle ones again.
+  private var nextClosingAt: Instant = .zero
   /// Whether the driver is waiting for a ``MessageEvent/progress`` event.
-  private var isProgressAwaited = false
+  var isProgressAwaited = false
   private var progressAt = Instant.never
   private(set) var nextDue = Instant.never
 
@@ -28,17 +30,31 @@ struct Messaging: Sendable {
 
   /// Whether any channel is open or dormant.
   var hasChannels: Bool { openCount + dormant.count > 0 }
+  var callCount: Int { calls.count }
   private var openCount: Int { outgoing.table.count + incoming.count }
 
   /// Returns whether the live members have acknowledged every message that this node has sent.
   mutating func isDelivered(_ node: inout LocalNode) -> Bool {
-    let isDone = outgoing.table.ids.allSatisfy { outgoing.table[$0]?.isDelivered(&node) ?? true }
+    defer { schedule() }
+    let isDone = outgoing.table.ids.allSatisfy { id in
+      outgoing.table.update(id) { $0.isDelivered(&node) } ?? true
+    }
     isProgressAwaited = isProgressAwaited || !isDone
     return isDone
   }
 
   func laggards(on topic: String, _ node: inout LocalNode) -> [MemberID] {
-    outgoing.broadcastChannel(on: topic)?.laggards(&node) ?? []
+    outgoing.broadcastChannelID(on: topic).flatMap { outgoing.table[$0] }?.laggards(&node) ?? []
+  }
+
+  /// The topics with a broadcast that no member has acknowledged.
+  var unheardTopics: [String] {
+    outgoing.table.ids.compactMap { outgoing.table[$0] }.filter(\.isUnheard)
+      .map(\.channel.header.topic)
+  }
+
+  mutating func readUnread(with read: @escaping @Sendable (String, Instant) -> Unread) {
+    courier.unread = read
   }
 
   func verifyLimits(_ limits: GossipConfiguration.Messages) throws(BrokenInvariant) {
@@ -68,7 +84,7 @@ struct Messaging: Sendable {
     (isProgressAwaited, progressAt) = (false, max(now, outgoing.nextEvictionAt))
   }
 
-  private mutating func recordRefusal(_ refusal: MessageRefusal) -> MessageRefusal {
+  mutating func recordRefusal(_ refusal: MessageRefusal) -> MessageRefusal {
     courier.metrics.refusals += 1
     isProgressAwaited = true
     return refusal
@@ -81,12 +97,28 @@ extension Messaging {
   mutating func broadcast(
     _ payload: [UInt8],
     on topic: String,
+    isJoining: Bool,
     _ node: inout LocalNode
   ) throws(MessageRefusal) {
     try Self.check(payload, on: topic, &node)
     try send(payload, on: topic, to: [.everyone], &node)
+    if isJoining, let id = outgoing.broadcastChannelID(on: topic) {
+      outgoing.table.update(id) { $0.setJoining(true, &node) }
+    }
     courier.metrics.broadcastsOut += 1
     deliver(ClusterMessage(sender: node.id, topic: topic, payload: payload), &node)
+  }
+
+  /// Throws if a broadcast that can wait should wait for the topic's receivers.
+  mutating func checkReceivers(on topic: String, _ node: inout LocalNode) throws(MessageRefusal) {
+    guard let id = outgoing.broadcastChannelID(on: topic) else { return }
+    let own = courier.unread?(topic, node.clock) ?? Unread()
+    guard let time = outgoing.table.update(id, { $0.checkReceivers(own: own, &courier, &node) }),
+      let time
+    else { return }
+    progressAt = min(progressAt, time)
+    schedule()
+    throw recordRefusal(.unread)
   }
 
   /// Starts a `send` or an `ask`, and returns the call's ID and its recipients.
@@ -253,9 +285,7 @@ extension Messaging {
       return recordProgress(at: node.clock)
     }
     if !incoming.contains(id), let header = record.header {
-      guard incoming.count < node.configuration.messages.channelLimit else {
-        return node.metrics.drops[.limit] += 1
-      }
+      guard makeRoomForChannel(node) else { return node.metrics.drops[.limit] += 1 }
       incoming.insert(IncomingChannel(header, at: dormant.remove(id)), as: id)
     }
     let hasCapacity = reclaimMemory(&node)
@@ -272,6 +302,23 @@ extension Messaging {
       return $0.channel.header
     }
     if let header { deliver(&output, of: header, &node) }
+  }
+
+  /// Closes the oldest idle channels if the table is full, and returns whether it has room.
+  private mutating func makeRoomForChannel(_ node: LocalNode) -> Bool {
+    let limit = node.configuration.messages.channelLimit
+    guard incoming.count >= limit, node.clock >= nextClosingAt else {
+      return incoming.count < limit
+    }
+    nextClosingAt = node.clock + .milliseconds(100)
+    var count = (limit + 3) / 4
+    incoming.sweep { channel in
+      guard count > 0, channel.isIdle else { return true }
+      count -= 1
+      channel.close(into: &dormant, node)
+      return false
+    }
+    return incoming.count < limit
   }
 
   private mutating func reclaimMemory(_ node: inout LocalNode) -> Bool {
@@ -387,7 +434,17 @@ extension Messaging {
   mutating func membersDidChange(at now: Instant) {
     joinedAt = min(joinedAt, now)
     calls.membersDidChange(at: now)
-    nextDue = min(nextDue, calls.dueAt)
+    recordProgress(at: now)
+    nextDue = min(nextDue, calls.dueAt, progressAt)
+  }
+
+  /// Handles the end of the node's search, or of its first contact if that `isComplete`.
+  mutating func handleJoin(isComplete: Bool, _ node: inout LocalNode) {
+    for id in outgoing.table.ids where isComplete {
+      outgoing.table.update(id) { $0.setJoining(false, &node) }
+    }
+    schedule()
+    if exchange(&isProgressAwaited, with: false) { node.emit(.message(.progress)) }
   }
 
   mutating func forget(_ key: MemberKey) { courier.forget(key) }

@@ -14,35 +14,52 @@ package struct ReplicationTicket: Hashable, Comparable, Sendable {
 /// Tracks waits for replication, which end when all live members have a given version of this
 /// node's state.
 struct ReplicationWaits: Sendable {
+  /// What keeps the node from knowing who must confirm.
+  struct Company: Sendable {
+    let isJoining: Bool
+    let missesPeers: Bool
+  }
+
   private(set) var waits: [ReplicationWait] = []
 
   var nextDue: Instant { waits.reduce(.never) { min($0, $1.dueAt) } }
 
   /// Starts a wait that ends when every live member has `version`, or at `deadline`.
+  ///
+  /// With a `company`, the wait doesn't succeed just because the node knows of nobody.
   mutating func begin(
     _ version: Version,
     deadline: Instant,
+    company: Company?,
     _ node: inout LocalNode
   ) -> ReplicationTicket {
     let ticket = ReplicationTicket(rawValue: node.outbox.nextTicket())
-    let peers = node.livePeers
-    guard !node.isSuperseded, !peers.isEmpty, waits.count < node.configuration.replicationWaitLimit
-    else {
-      node.emit(.replicationFinished(ticket, missing: node.members.identities(of: peers)))
-      return ticket
-    }
-    waits.append(
-      ReplicationWait(
-        ticket: ticket,
-        version: version,
-        deadline: deadline,
-        unconfirmed: peers,
-        sequence: node.nextSequence(),
-        // Delay the first request, so that the push of the latest change can arrive first.
-        dueAt: min(node.clock.advanced(by: InquiryBatch.pause), deadline)
-      )
+    let wait = ReplicationWait(
+      ticket: ticket,
+      version: version,
+      deadline: deadline,
+      unconfirmed: node.livePeers,
+      needsPeer: company != nil,
+      awaitsJoin: company?.isJoining == true,
+      sequence: node.nextSequence(),
+      // Delay the first request, so that the push of the latest change can arrive first.
+      dueAt: min(node.clock.advanced(by: InquiryBatch.pause), deadline)
     )
+    let isBlocked = company.map(wait.isBlocked) == true
+    waits.append(wait)
+    if node.isSuperseded || wait.unconfirmed.isEmpty && !isBlocked
+      || waits.count > node.configuration.replicationWaitLimit
+    {
+      finish(waits.count - 1, isBlocked: isBlocked, &node)
+    }
     return ticket
+  }
+
+  /// Wakes the waits that have nobody to ask.
+  mutating func hurry(now: Instant) {
+    for index in waits.indices where waits[index].unconfirmed.isEmpty {
+      waits[index].dueAt = min(waits[index].dueAt, now.advanced(by: InquiryBatch.pause))
+    }
   }
 
   /// Cancels a wait without emitting an event.
@@ -51,7 +68,8 @@ struct ReplicationWaits: Sendable {
   }
 
   /// Adds a member that joined or came back up to all pending waits.
-  mutating func addMember(_ key: MemberKey) {
+  mutating func addMember(_ key: MemberKey, now: Instant) {
+    hurry(now: now)
     for index in waits.indices where !waits[index].unconfirmed.contains(key) {
       waits[index].unconfirmed.append(key)
     }
@@ -59,7 +77,7 @@ struct ReplicationWaits: Sendable {
 
   /// Finishes the waits that are complete or timed out, and returns the requests that the remaining
   /// waits must send now.
-  mutating func advance(_ node: inout LocalNode) -> [InquiryBatch] {
+  mutating func advance(_ company: Company, _ node: inout LocalNode) -> [InquiryBatch] {
     var requests: [InquiryBatch] = []
     var index = 0
     while index < waits.count {
@@ -73,11 +91,17 @@ struct ReplicationWaits: Sendable {
       if hasTimedOut || waits[index].cursor == 0 {
         waits[index].unconfirmed.removeAll { !node.members.isLive($0) }
       }
-      if waits[index].unconfirmed.isEmpty || hasTimedOut {
-        finish(index, &node)
+      if !company.isJoining { waits[index].awaitsJoin = false }
+      let isBlocked = waits[index].isBlocked(company)
+      if waits[index].unconfirmed.isEmpty && !isBlocked || hasTimedOut {
+        finish(index, isBlocked: isBlocked, &node)
         continue
       }
-      requests.append(nextRequest(index, &node))
+      if waits[index].unconfirmed.isEmpty {
+        waits[index].dueAt = waits[index].deadline
+      } else {
+        requests.append(nextRequest(index, &node))
+      }
       index += 1
     }
     return requests
@@ -126,18 +150,24 @@ struct ReplicationWaits: Sendable {
       waits[index].unconfirmed.remove(at: position)
       if position < wait.cursor { waits[index].cursor -= 1 }
       if waits[index].cursor >= waits[index].unconfirmed.count { waits[index].cursor = 0 }
-      if waits[index].unconfirmed.isEmpty { finish(index, &node) } else { index += 1 }
+      waits[index].needsPeer = false
+      if waits[index].unconfirmed.isEmpty, !wait.awaitsJoin {
+        finish(index, isBlocked: false, &node)
+      } else {
+        index += 1
+      }
     }
   }
 
   /// Finishes all waits with their partial results, because no more replies will arrive.
   mutating func finishAll(_ node: inout LocalNode) {
-    while !waits.isEmpty { finish(0, &node) }
+    while let wait = waits.first { finish(0, isBlocked: wait.needsPeer, &node) }
   }
 
-  private mutating func finish(_ index: Int, _ node: inout LocalNode) {
+  private mutating func finish(_ index: Int, isBlocked: Bool, _ node: inout LocalNode) {
     let wait = waits.remove(at: index)
     let missing = node.members.identities(of: wait.unconfirmed)
+    guard !isBlocked || !missing.isEmpty else { return node.emit(.replicationUnheard(wait.ticket)) }
     node.emit(.replicationFinished(wait.ticket, missing: missing))
   }
 }
@@ -149,6 +179,10 @@ struct ReplicationWait: Sendable {
   let deadline: Instant
   /// The members that have not confirmed the version yet.
   var unconfirmed: [MemberKey]
+  /// Whether a member has yet to confirm, so that the wait can't succeed while peers are missing.
+  var needsPeer: Bool
+  /// Whether the node's first contact may still bring further members.
+  var awaitsJoin: Bool
   let sequence: SequenceNumber
   /// The number of unconfirmed members that have been asked in the current round.
   var cursor = 0
@@ -157,4 +191,8 @@ struct ReplicationWait: Sendable {
 
   /// The delay between the first and second round of requests.
   static let initialBackoff = TimeAmount.milliseconds(50)
+
+  func isBlocked(_ company: ReplicationWaits.Company) -> Bool {
+    awaitsJoin || needsPeer && company.missesPeers
+  }
 }

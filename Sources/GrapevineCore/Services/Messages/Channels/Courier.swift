@@ -18,6 +18,8 @@ struct Courier: Sendable {
   var paths = Paths()
   /// Whether the failure detector currently observes packet loss.
   var isLossy = false
+  /// Returns what this node's receivers on a topic have left to read.
+  var unread: (@Sendable (String, Instant) -> Unread)?
   /// The earliest time at which the bytes sent so far comply with the rate limit.
   private(set) var busyUntil = Instant.zero
   /// The routes to members whose last reply arrived through a relay or a stream.

@@ -38,7 +38,8 @@ struct IncomingChannel: Sendable, ScheduledChannel {
     hasStarted = !header.isBroadcast
     guard let bookmark else { return }
     channel.header.sender = MemberID(name: header.sender.name, generation: bookmark.generation)
-    (sender, hasDelivered, idleTime) = (bookmark.sender, bookmark.hasDelivered, Self.idleLifetime)
+    (sender, hasDelivered) = (bookmark.sender, bookmark.hasDelivered)
+    if header.isBroadcast { idleTime = Self.idleLifetime }
     skip(to: bookmark.position, at: bookmark.reachedAt)
   }
 
@@ -160,7 +161,7 @@ extension IncomingChannel {
     var peer = peer
     switch record {
     case .poll(_, let clock, _, let end):
-      let gaps = reassembly.gaps(before: end)
+      let gaps = addingUnread(to: reassembly.gaps(before: end), courier, now: node.clock)
       return courier.send(.receipt(id, clock: clock, offset: offset, gaps: gaps), to: peer, &node)
     case .segment:
       let isComplete = channel.header.isBroadcast && offset == channel.log.end.offset
@@ -174,7 +175,17 @@ extension IncomingChannel {
       if channel.header.isBroadcast, peer.route != .stream { peer.route = .direct }
     case .start, .receipt, .startRequest: break
     }
-    courier.send(.receipt(id, clock: .zero, offset: offset, gaps: []), to: peer, &node)
+    let ranges = addingUnread(to: [], courier, now: node.clock)
+    courier.send(.receipt(id, clock: .zero, offset: offset, gaps: ranges), to: peer, &node)
+  }
+
+  private func addingUnread(to gaps: [Range<UInt64>], _ courier: borrowing Courier, now: Instant)
+    -> [Range<UInt64>]
+  {
+    guard channel.header.isBroadcast, let unread = courier.unread?(channel.header.topic, now),
+      unread.isNotable, gaps.last?.upperBound ?? reassembly.offset <= unread.range.lowerBound
+    else { return gaps }
+    return gaps.prefix(ChannelRecord.gapLimit - 1) + [unread.range]
   }
 }
 
@@ -204,7 +215,16 @@ extension IncomingChannel {
     let limit = max(node.configuration.messages.retention, node.configuration.streamTimeout)
     if size > 0, idleTime > TimeAmount(limit) { shrink(to: 0) }
     guard idleTime >= Self.idleLifetime else { return true }
-    guard channel.header.isBroadcast, hasStarted, node.remembers(sender) else { return false }
+    if channel.header.isBroadcast { close(into: &dormant, node) }
+    return false
+  }
+
+  /// Whether the channel may make room for another, because no message is under way.
+  var isIdle: Bool { idleTime >= .seconds(1) && reassembly.size == 0 && preamble.isEmpty }
+
+  /// Leaves the channel's position in `dormant`.
+  func close(into dormant: inout DormantChannels, _ node: borrowing LocalNode) {
+    guard hasStarted, node.remembers(sender) else { return }
     let bookmark = DormantChannels.Bookmark(
       sender: sender,
       generation: channel.header.sender.generation,
@@ -213,7 +233,6 @@ extension IncomingChannel {
       hasDelivered: hasDelivered
     )
     dormant.insert(bookmark, as: channel.header.id, limit: node.configuration.messages.channelLimit)
-    return false
   }
 }
 

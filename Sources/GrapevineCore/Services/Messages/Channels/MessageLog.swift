@@ -80,6 +80,13 @@ struct MessageLog: Sendable {
     return bytes
   }
 
+  /// Returns the number and the size of the retained messages that end after `offset`.
+  func amount(after offset: UInt64) -> Unread {
+    let index = items[head...].partitionPoint { $0.end > offset }
+    guard index < items.count else { return Unread() }
+    return Unread(count: items.count - index, size: Int(end.offset - items[index].offset))
+  }
+
   /// Returns the position of the first retained message that is no older than `time`.
   ///
   /// `missed` is an upper bound on the number of such messages that were already dropped.

@@ -6,6 +6,7 @@ struct OutgoingChannel: Sendable, ScheduledChannel {
   let target: Destination
   private(set) var channel: Channel
   private var transmitter: Transmitter
+  private var backpressure: Backpressure = Backpressure()
   private var sendAt = Instant.never
   /// The time at which the rate limit lets this channel send again.
   private var rateLimitedUntil = Instant.zero
@@ -67,6 +68,19 @@ extension OutgoingChannel {
     }
   }
 
+  /// Returns nil if a broadcast needn't wait for receivers, and otherwise when to check again.
+  mutating func checkReceivers(own: Unread, _ courier: inout Courier, _ node: inout LocalNode)
+    -> Instant?
+  {
+    backpressure.check(channel, own: own, &transmitter, &courier, &node)
+  }
+
+  /// Records whether this node's first contact runs; the members that it brings get all messages.
+  mutating func setJoining(_ isJoining: Bool, _ node: inout LocalNode) {
+    refreshRecipients(&node)
+    transmitter.isJoining = isJoining
+  }
+
   mutating func withdraw(_ call: CallID) { channel.calls.withdraw(call) }
 
   mutating func advance(_ courier: inout Courier, _ node: inout LocalNode) {
@@ -85,6 +99,9 @@ extension OutgoingChannel {
       // Only a sender polls, so the peer is resending this node's own messages, as a stand-in for
       // its previous generation. Acknowledge everything, so that the peer stops.
       return courier.send(.receipt(header.id, clock: clock, offset: end, gaps: []), to: peer, &node)
+    }
+    if case .receipt(_, _, let offset, let ranges) = record, target == .everyone {
+      backpressure.record(Unread(in: ranges), at: offset, from: peer.key)
     }
     let previousOffset = transmitter.recipients.first?.offset
     transmitter.handle(record, from: peer, channel, &courier, &node)
@@ -212,11 +229,24 @@ extension OutgoingChannel {
 
 extension OutgoingChannel {
   /// Returns whether the live members have acknowledged every message, or are abandoned.
-  func isDelivered(_ node: inout LocalNode) -> Bool {
+  mutating func isDelivered(_ node: inout LocalNode) -> Bool {
     if let member = target.member, !node.members.isLive(member) { return true }
+    refreshRecipients(&node)
     let end = channel.log.end.offset
-    return unsentSize == 0
+    return unsentSize == 0 && !transmitter.isJoining
       && !transmitter.recipients.contains { $0.lacks(end) && isAwaited($0, &node) }
+  }
+
+  /// Whether the channel has a broadcast that no member has acknowledged.
+  var isUnheard: Bool { target == .everyone && transmitter.delivered < channel.log.end.offset }
+
+  /// Returns whether no member, even one that is down, can still need this broadcast channel.
+  ///
+  /// A member that has just joined may be unknown for a moment.
+  func isSettled(_ node: borrowing LocalNode) -> Bool {
+    guard target == .everyone, channel.log.count > 0 else { return target == .everyone }
+    return node.clock.since(burstEndsAt) >= 2 * node.interval && !isUnheard
+      && transmitter.recipients.allSatisfy { $0.offset == channel.log.end.offset }
   }
 
   /// Returns the live members that lack messages.

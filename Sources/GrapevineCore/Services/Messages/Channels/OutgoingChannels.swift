@@ -15,6 +15,8 @@ struct OutgoingChannels: Sendable {
   private var sweptChangeCount: UInt64 = 0
   /// The earliest time for the next eviction pass, set when a pass can't free enough memory.
   private(set) var nextEvictionAt = Instant.zero
+  /// The earliest time at which a full table closes its delivered channels again.
+  private var nextClosingAt: Instant = .zero
 
   /// The bytes that each channel may always use, regardless of the other channels.
   private static var channelReserve: Int { 4_096 }
@@ -28,8 +30,8 @@ struct OutgoingChannels: Sendable {
     return table.size - shared.update(table)
   }
 
-  func broadcastChannel(on topic: String) -> OutgoingChannel? {
-    ids[Address(topic: NameKey(name: topic), target: .everyone)].flatMap { table[$0] }
+  func broadcastChannelID(on topic: String) -> ChannelID? {
+    ids[Address(topic: NameKey(name: topic), target: .everyone)]
   }
 
   /// Sends a message to every target, or to none if any channel is full.
@@ -42,6 +44,9 @@ struct OutgoingChannels: Sendable {
     _ node: inout LocalNode
   ) throws(MessageRefusal) {
     var channels: [ChannelID] = []
+    if table.count + targets.count > node.configuration.messages.channelLimit / 2 {
+      closeDelivered(toOpen: targets, on: topic, &node)
+    }
     for target in targets {
       let address = Address(topic: NameKey(name: topic), target: target)
       channels.append(try channel(at: address, courier, &node))
@@ -70,14 +75,36 @@ struct OutgoingChannels: Sendable {
   }
 
   mutating func expire(_ node: inout LocalNode) {
-    // An empty broadcast channel is kept for good, and needs work only when the members change.
+    // An empty broadcast channel stays open, and needs work only when the members change.
     let changeCount = node.members.membershipChanges
-    guard table.size > 0 || table.count > topicCount || sweptChangeCount != changeCount else {
-      return
-    }
+    var excess = topicCount - node.configuration.messages.topicLimit
+    guard
+      table.size > 0 || table.count > topicCount || sweptChangeCount != changeCount || excess > 0
+    else { return }
     sweptChangeCount = changeCount
-    remove { !$0.expire(&node) }
+    remove { channel in
+      guard channel.expire(&node) else { return true }
+      guard excess > 0, channel.isSettled(node) else { return false }
+      excess -= 1
+      return true
+    }
     shared.update(table)
+  }
+
+  /// Closes the channels that the live members don't need, if a new one would find no room.
+  private mutating func closeDelivered(
+    toOpen targets: [Destination],
+    on topic: String,
+    _ node: inout LocalNode
+  ) {
+    let limits = node.configuration.messages
+    let new = targets.filter { ids[Address(topic: NameKey(name: topic), target: $0)] == nil }
+    guard node.clock >= nextClosingAt,
+      table.count + new.count > limits.channelLimit
+        || new == [.everyone] && topicCount >= limits.broadcastChannelLimit
+    else { return }
+    nextClosingAt = node.clock + .milliseconds(100)
+    remove { $0.target == .everyone ? $0.isDelivered(&node) : $0.size == 0 }
   }
 
   private mutating func channel(
@@ -87,17 +114,9 @@ struct OutgoingChannels: Sendable {
   ) throws(MessageRefusal) -> ChannelID {
     if let id = ids[address] { return id }
     let limits = node.configuration.messages
-    if address.target == .everyone, topicCount >= limits.topicLimit {
-      let idle = table.ids.compactMap { table[$0] }.filter {
-        $0.target == .everyone && $0.size == 0
-      }
-      guard let oldest = idle.min(by: { $0.lastActiveAt < $1.lastActiveAt })?.channel.header.id
-      else {
-        throw .full(setting: "topicLimit")
-      }
-      remove { $0.channel.header.id == oldest }
-    }
-    guard table.count < limits.channelLimit else { throw .full(setting: "channelLimit") }
+    guard table.count < limits.channelLimit,
+      address.target != .everyone || topicCount < limits.broadcastChannelLimit
+    else { throw .full(setting: "channelLimit") }
     let header = ChannelHeader(
       id: mix64(node.random.next(), node.key.rawValue),
       isBroadcast: address.target == .everyone,
@@ -160,4 +179,9 @@ struct OutgoingChannels: Sendable {
     ids.releaseSpareCapacity()
     topicCount -= removed.count { $0.target == .everyone }
   }
+}
+
+extension GossipConfiguration.Messages {
+  /// The most channels that broadcasts may take, since calls need channels too.
+  fileprivate var broadcastChannelLimit: Int { max(topicLimit, channelLimit / 2) }
 }

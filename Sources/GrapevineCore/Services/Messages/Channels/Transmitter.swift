@@ -4,6 +4,10 @@ struct Transmitter: Sendable {
   private(set) var recipients: [Recipient] = []
   /// The offset up to which all bytes have been sent at least once.
   private(set) var sent: UInt64 = 0
+  /// The highest offset that any recipient has acknowledged.
+  private(set) var delivered: UInt64 = 0
+  /// Whether new recipients get all messages, because this node is the one that joins.
+  var isJoining: Bool = false
   /// When `sent` last grew.
   private var sentAt = Instant.zero
   private(set) var dueAt = Instant.never
@@ -37,7 +41,7 @@ struct Transmitter: Sendable {
     recipients = keys.map { key in
       var recipient =
         index(of: key).map { recipients[$0] }
-        ?? Recipient(key: key, addedAt: node.clock, firstOffset: sent)
+        ?? Recipient(key: key, addedAt: isJoining ? .zero : node.clock, firstOffset: sent)
       recipient.setLive(node.members.isLive(key))
       return recipient
     }
@@ -143,6 +147,7 @@ struct Transmitter: Sendable {
       courier.paths.handleStartRequest(from: peer.key, at: node.clock)
     case .receipt(_, let clock, let offset, let gaps) where clock <= courier.paths.lastPoll:
       let isLatest = recipients[index].handleReceipt(offset: min(offset, sent), poll: clock)
+      delivered = max(delivered, min(offset, sent))
       if recipients[index].lacks(sent) { recordSent(upTo: sent, at: node.clock) }
       if peer.route == .direct, clock > .zero, clock < recipients[index].lastAnsweredPoll {
         courier.paths[peer.key].delay.addOvertaken(node.clock.since(clock), at: node.clock)
