@@ -293,8 +293,11 @@ extension LockRing {
   private func finishWork() async {
     driver.update { $0.beginClosing(now: $1) }
     for lock in driver.locks { driver.unpin(lock.ticket) }
-    guard case let locks = driver.locks, !locks.isEmpty else { return }
-    await Task { for lock in locks { await lock.waitForEnd() } }.value
+    guard case let locks = driver.locks, !locks.isEmpty || driver.isReleasing else { return }
+    await Task {
+      for lock in locks { await lock.waitForEnd() }
+      await driver.waitForReleases()
+    }.value
   }
 
   private func watchMembers() async {

@@ -27,6 +27,8 @@ final class RingDriver: Sendable {
     var endReason: NodeError?
     /// The time until which the timer sleeps.
     var wakesAt = Instant.zero
+    /// The number of the store's `release` calls that are due or running.
+    var releaseCount: Int = 0
     var effects: [Effect] = []
   }
 
@@ -37,6 +39,7 @@ final class RingDriver: Sendable {
   private let announce: @Sendable (RingValue) -> Void
   private let state: Locked<State>
   private let timer = Waiters()
+  private let releases: Waiters = Waiters()
 
   init(
     _ handOver: HandOver,
@@ -192,6 +195,11 @@ extension RingDriver {
 
   var locks: [OwnershipLock] { state.withLock { Array($0.locks.values) } }
 
+  /// Whether another thread has yet to release a lock that has ended.
+  var isReleasing: Bool { state.withLock { $0.releaseCount > 0 } }
+
+  func waitForReleases() async { await releases.wait(for: !isReleasing) }
+
   private static func rejection(for keys: [RingKey], _ state: borrowing State) -> NodeError? {
     if let error = state.endReason { return error }
     for key in keys {
@@ -284,7 +292,8 @@ extension RingDriver {
       if let lock = Self.removeLock(ticket, &state) {
         state.effects.append(lock.end(mayBlock: true))
       }
-      state.effects.append { [store] in store.release(key, epoch: epoch) }
+      state.releaseCount += 1
+      state.effects.append { self.release(key, epoch: epoch) }
     case .revoke(let ticket):
       // This can run on the event loop's thread, so cancellation must not block.
       guard let lock = Self.removeLock(ticket, &state) else { break }
@@ -301,6 +310,12 @@ extension RingDriver {
     case .reportStuckLoad(let key): state.effects.append { [log] in log.recordStuckLoad(of: key) }
     case .announce(let value): state.effects.append { [announce] in announce(value) }
     }
+  }
+
+  private func release(_ key: String, epoch: UInt64) {
+    store.release(key, epoch: epoch)
+    state.withLock { $0.releaseCount -= 1 }
+    releases.wake()
   }
 
   private static func removeLock(_ ticket: LockTicket, _ state: inout State) -> OwnershipLock? {
