@@ -17,9 +17,15 @@ public func runGrapevine(_ count: CInt, _ words: UnsafePointer<UnsafePointer<CCh
   } catch is QueryOutput.Closed {
     return 0
   } catch {
-    Diagnostics.fail("\(error)")
+    Diagnostics.fail(hidingKeys(in: "\(error)"))
     return error is UsageError ? 2 : 1
   }
+}
+
+/// Cuts each long run of hexadecimal digits, which may be a key that was put in the wrong place.
+func hidingKeys(in text: String) -> String {
+  text.split(whereSeparator: { !$0.isHexDigit }).filter { $0.count >= 24 }
+    .reduce(text) { $0.replacing($1, with: "…") }
 }
 
 /// Parses the command line of `grapevine` and dispatches to the requested command.

@@ -114,6 +114,11 @@ import Testing
     #expect(ByteText.formatted([0xE2, 0x82]) == #""\xe2\x82""#)
   }
 
+  @Test func `a fatal error shows no key`() {
+    let key = String(repeating: "0f", count: 32)
+    #expect(hidingKeys(in: "“0x\(key)\\n\(key.prefix(34))” at fe80::1") == "“0x…\\n…” at fe80::1")
+  }
+
   @Test func `a long value is truncated and followed by its size`() {
     #expect(ByteText.formatted(Array("abcdef".utf8), limit: 6) == "abcdef")
     #expect(ByteText.formatted(Array("abcdefg".utf8), limit: 6) == "abcdef… (7 B)")

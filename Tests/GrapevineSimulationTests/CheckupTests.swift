@@ -79,6 +79,20 @@ import Testing
     #expect(suspicions(simulation, at: 3) == [] && simulation.engine(at: 1).missingNames == [])
   }
 
+  @Test func `a newcomer's checkup names those whom others miss`() throws {
+    let simulation = try formed()
+    simulation.isolate([4])
+    try simulation.run(for: .seconds(80))
+    let newcomer = simulation.add(name: "new", configuration: GossipConfiguration())
+    simulation.isolate([4])
+    simulation.join(newcomer, to: 0)
+    try simulation.run(for: .seconds(3))
+    simulation.mutate(0) { engine, _ in engine.supply([]) }
+    #expect(try findings(simulation, at: newcomer) == [])
+    let engine = simulation.engine(at: newcomer)
+    #expect(engine.missingNames.isEmpty && engine.reportedMissingNames == ["n4"])
+  }
+
   @Test func `a seed that has left, or a worker that was killed, isn't missed`() throws {
     let simulation = try formed()
     simulation.leave(0)

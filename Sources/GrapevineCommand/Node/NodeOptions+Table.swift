@@ -195,7 +195,8 @@ extension NodeOptions {
       .flag(\.failsOnError),
     Row(
       "--hide-values",
-      "Prints only the sizes of values and answers, even on a terminal or with --json."
+      "Prints only the sizes of changed values and of the answers of --on, even on a terminal or "
+        + "with --json."
     )
     .flag(\.hidesValues),
     Row("--json", "Prints one JSON object per line instead of text.").flag(\.isJSON),

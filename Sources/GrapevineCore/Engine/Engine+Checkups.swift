@@ -39,6 +39,14 @@ extension Engine {
 
   package mutating func supply(_ problems: [Problem]) {
     queries.checkups.reporter.problems = problems
+    queries.checkups.reporter.missingNames = missingNames
+  }
+
+  /// The ``missingNames`` of this node and of those that answered the last checkup.
+  package var reportedMissingNames: [String] {
+    let reports = queries.checkups.lastComplete?.answers.values.compactMap(\.report) ?? []
+    let names = Set(missingNames + reports.flatMap(\.missingNames))
+    return names.filter { node.members.key(named: $0) == nil }.sorted()
   }
 
   /// Asks the members whose software version is unknown; returns whether answers are likely soon.

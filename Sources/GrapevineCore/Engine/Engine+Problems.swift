@@ -4,7 +4,7 @@ extension Engine {
   package var suspectedProblems: [Problem] {
     guard node.phase == .active else { return [] }
     var problems =
-      zoneProblems + takenSeedProblems + lostSeedProblems
+      zoneProblems + takenSeedProblems + lostSeedProblems + silentSeedProblems
       + queries.checkups.crashes.problems(now: node.clock)
     for observation in detector.observations {
       let isLossy = observation.pings.showsLoss(now: node.clock, interval: node.interval)
@@ -59,6 +59,26 @@ extension Engine {
         name,
         cause: "the member is a seed, and is still missing",
         cure: "restart it, check the network, or remove it from the seeds"
+      )
+    }
+  }
+
+  /// The seeds whose hosts have never answered, and may have a cluster of their own.
+  private var silentSeedProblems: [Problem] {
+    let (seeds, silent) = (joins.joining.seeds, [JoinFailure.timedOut, .unreachable, .closed])
+    guard hasPeers(atLeast: 1), !node.isVisitor(node.slot) else { return [] }
+    return heartbeats.seeds.filter { seed in
+      guard case .failed(let failure)? = seeds.contacts[seed]?.outcome else { return false }
+      // A look-up may list an address that was given up a moment ago.
+      return silent.contains(failure) && node.members.liveCount(at: seed) == 0
+        && !admission.hasHadMember(at: seed, node) && admission.takenSeeds[seed] == nil
+        && !seeds.lookedUp.contains(seed)
+    }.map { seed in
+      Problem(
+        .down,
+        "\(seed)",
+        cause: "this seed has never answered",
+        cure: "start its host, check the network, or remove it from the seeds"
       )
     }
   }

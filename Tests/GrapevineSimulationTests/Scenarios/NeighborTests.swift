@@ -106,6 +106,28 @@ import Testing
     #expect(try names(at: worker) == "s u w")
   }
 
+  @Test func `two seeds that list each other are found again with a further seed`() throws {
+    for host in 1...2 { start("s\(host)", at: host, seeds: [3 - host]) }
+    let worker = start("w", at: 3, seeds: [1, 2])
+    try simulation.run(for: .seconds(3))
+    for node in 0...1 { simulation.crash(node) }
+    start("u", at: 4, seeds: [1, 2])
+    for host in 1...2 { start("s\(host)", at: host, seeds: [3 - host, 4]) }
+    #expect(try names(at: worker) == "s1 s2 u w")
+  }
+
+  @Test(arguments: [true, false])
+  func `a seed that has never answered is a problem, unless its host refuses`(isCut: Bool) throws {
+    for host in 1...3 { start("p\(host)", at: host, seeds: [1, 3]) }
+    if isCut { simulation.isolate([2]) } else { simulation.crash(2, .process) }
+    func subjects() -> [String] { simulation.engine(at: 1).suspectedProblems.map(\.subject) }
+    try simulation.run(for: .seconds(15))
+    #expect(subjects() == (isCut ? ["\(address(3))"] : []))
+    simulation.healAll()
+    try simulation.run(for: .seconds(40))
+    #expect(subjects().isEmpty)
+  }
+
   @Test func `a visitor whose seeds are in two clusters joins only one`() throws {
     try startBoth(seeds: [1])
     let visitor = simulation.add(name: "v", at: address(4))

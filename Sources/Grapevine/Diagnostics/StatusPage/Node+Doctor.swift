@@ -19,7 +19,7 @@ extension Node {
       json.add("checkup", shown)
       json.add("complete", !isRunning)
       diagnosis?.write(to: &json)
-      if diagnosis != nil { json.add("missing", texts: engine.missingNames) }
+      if diagnosis != nil { json.add("missing", texts: engine.reportedMissingNames) }
     }
   }
 }

@@ -81,8 +81,11 @@ extension Node.StatusPage {
     if audience != .network, !isOpen {
       let isProxied = request.headers["forwarded"] ?? request.headers["x-forwarded-for"] != nil
       guard source.isLoopback, host?.isLoopback == true, !isProxied else {
+        let cure =
+          request.isProbe || request.route == "/metrics"
+          ? ".metrics (--status-page metrics)" : ".network (--status-page network)"
         return "the status page is local: ask localhost on the node's machine, or set statusPage "
-          + "to .network (--status-page network)"
+          + "to \(cure)"
       }
     }
     // Allow links from other sites, but not their scripts or frames.

@@ -24,16 +24,25 @@ package struct MemberReport: Sendable, Hashable {
   package var problems: [Problem] = []
   /// The number of problems that didn't fit.
   package var omittedCount: Int = 0
+  /// Some members that have expired after they fell silent.
+  package var missingNames: [String] = []
 
   /// The most characters of a problem's subject, cause or cure.
   package static var textLimit: Int { 300 }
   package static var pathLimit: Int { 16 }
+  package static var missingLimit: Int { 8 }
 
   package init() {}
 
   /// The encoded report, with as many problems as the pages can hold.
   package var bytes: [UInt8] {
     var bytes: [UInt8] = [(usesOnlyStreams ? 1 : 0) | (wasPaused ? 2 : 0)]
+    var missing: [UInt8] = []
+    if !missingNames.isEmpty {
+      bytes[0] |= 4
+      missing.appendVarint(UInt64(missingNames.count))
+      for name in missingNames { missing.appendText(name) }
+    }
     bytes.appendVarint(intervalMilliseconds)
     for text in [release, zone, sealing] { bytes.appendText(text) }
     bytes.appendVarint(UInt64(paths.count))
@@ -43,7 +52,9 @@ package struct MemberReport: Sendable, Hashable {
       bytes.append((path.carriesLargePackets ? 1 : 0) | (path.carriesStreams ? 2 : 0))
     }
     var (list, count): ([UInt8], Int) = ([], 0)
-    let room = ReportPage.countLimit * ReportPage.sizeLimit - bytes.count - 2 * varintSize(.max)
+    let room =
+      ReportPage.countLimit * ReportPage.sizeLimit - bytes.count - missing.count - 2
+      * varintSize(.max)
     for problem in problems {
       var item: [UInt8] = []
       for text in [problem.kind.rawValue, problem.subject, problem.cause, problem.cure] {
@@ -55,7 +66,7 @@ package struct MemberReport: Sendable, Hashable {
     }
     bytes.appendVarint(UInt64(omittedCount + problems.count - count))
     bytes.appendVarint(UInt64(count))
-    return bytes + list
+    return bytes + list + missing
   }
 
   /// Decodes a report, and ignores the flags and bytes that a later release may add.
@@ -80,6 +91,10 @@ package struct MemberReport: Sendable, Hashable {
       var problem = try Problem(kind, subject, cause: reader.text(bytes), cure: reader.text(bytes))
       problem.duration = .seconds(try reader.count(bytes, limit: Int(Int32.max)))
       problems.append(problem)
+    }
+    guard flags & 4 != 0 else { return }
+    for _ in 0..<(try reader.count(bytes, limit: Self.missingLimit)) {
+      missingNames.append(try reader.text(bytes))
     }
   }
 }

@@ -47,6 +47,10 @@ struct Admission: Sendable {
       || Mutation.admitStrangers.isEnabled
   }
 
+  func hasHadMember(at seed: Endpoint, _ node: borrowing LocalNode) -> Bool {
+    predecessors[seed] != nil || node.lastName(at: seed) != nil
+  }
+
   /// Returns what this node tells an unknown node at `address`, or else one that it vouches for.
   func introduction(
     to address: Endpoint?,
@@ -99,8 +103,9 @@ struct Admission: Sendable {
     // Otherwise this node's address proves nothing, because a DNS name of each cluster may list it.
     let (common, ownHash) = (own.common(with: other.seeds), SeedSample.hash(node.endpoint))
     let isNested = common.count == min(own.hashes.count, other.seeds.hashes.count)
+    let isLiteral = seeds.lookedUp.isEmpty && !other.flags.contains(.isLookedUp)
     return seeds.isFirstNode || own == other.seeds || own.hash == other.predecessor
-      || isNested && common.contains { $0 != ownHash }
+      || (isNested || isLiteral) && common.contains { $0 != ownHash }
   }
 
   /// Returns whether this node is a visitor, and the sender is in another cluster than its first.

@@ -87,7 +87,9 @@ package struct ProblemList: Sendable {
       if now >= entry.endsAt { entry.beganAt = now }
       entry.problem = problem
       let isBursty = course == .repeated || course == .prolonging
-      let delay = course == .settled ? Self.settlingTime : isBursty ? Self.burstLength : .zero
+      // Three crashes have taken their time already.
+      let mustSettle = course == .settled && key.kind != .restarts
+      let delay = mustSettle ? Self.settlingTime : isBursty ? Self.burstLength : .zero
       entry.isListed = now.since(entry.beganAt) >= delay
       entry.endsAt = hasIncidents ? now.advanced(by: Self.lapse) : .never
     }

@@ -3,6 +3,7 @@ struct Reporter: Sendable {
   var test: PathTest?
   /// The node's problems, which the driver supplies while a test runs.
   var problems: [Problem] = []
+  var missingNames: [String] = []
   var pausedAt: Instant?
   private var report: [UInt8] = []
   private var edition: UInt8 = 0
@@ -42,6 +43,7 @@ struct Reporter: Sendable {
     report.wasPaused = pausedAt.map { node.clock.since($0) < Checkup.timeLimit } == true
     report.zone = node.configuration.zone ?? ""
     report.sealing = node.members.state(node.slot).find(ReservedKeys.sealing)?.entry.text ?? ""
+    report.missingNames = Array(exchange(&missingNames, with: []).prefix(MemberReport.missingLimit))
     report.paths = test.take()?.paths ?? []
     for problem in exchange(&problems, with: []) where !Diagnosis.tested.contains(problem.kind) {
       if report.problems.count(where: { $0.kind == problem.kind }) < Self.kindLimit {
