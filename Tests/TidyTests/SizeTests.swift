@@ -17,6 +17,13 @@ private let storedPropertyLimit = 15
     }
   }
 
+  /// With Swift 6.3.1, an optimized build crashes when it binds such a value.
+  @Test func `keeps no closure in a task-local value`() {
+    for file in SourceTree.swiftFiles where file.path.hasPrefix("Sources/") {
+      expectNone(file.places(in: file.lines) { $0.hasWord("@TaskLocal") && $0.contains("->") })
+    }
+  }
+
   /// Public structs are exempt, because lists of settings and metrics may be long.
   @Test func `has no core type with more than 15 stored properties, except public structs`() {
     for file in SourceTree.swiftFiles where file.path.hasPrefix("Sources/GrapevineCore/") {

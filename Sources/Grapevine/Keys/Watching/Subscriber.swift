@@ -16,8 +16,8 @@ final class Subscriber: Sendable {
     let nanoseconds: Atomic<UInt64> = Atomic(0)
   }
 
-  /// Makes the watcher whose `didMiss` is running get the missed changes as events.
-  @TaskLocal static var requestCatchUp: (@Sendable () -> Void)?
+  /// Set to true if the watcher whose `didMiss` is running wants the missed changes as events.
+  @TaskLocal static var catchesUp: Locked<Bool>?
 
   /// How long a call may take before the watcher counts as stuck.
   private static let stuckThreshold: TimeAmount = .seconds(1)
@@ -42,8 +42,7 @@ final class Subscriber: Sendable {
       case .deliver(let event): run(.event(event))
       case .report(let gap):
         let catchesUp = Locked(false)
-        let request: @Sendable () -> Void = { catchesUp.withLock { $0 = true } }
-        Self.$requestCatchUp.withValue(request) {
+        Self.$catchesUp.withValue(catchesUp) {
           run(.missed(count: gap.count, members: gap.members))
         }
         queue.finishReport(of: gap, catchesUp: catchesUp.withLock { $0 })

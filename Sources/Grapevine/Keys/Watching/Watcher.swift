@@ -1,3 +1,5 @@
+import GrapevineTransport
+
 /// A receiver of events about other members; implement the methods that you need.
 ///
 /// The methods are called one at a time, in the order of the events, on a thread that all watchers
@@ -61,7 +63,9 @@ extension Watcher {
   /// Does nothing.
   public func didFindNameConflict(with rival: MemberID, at address: Endpoint) {}
   /// Makes the node call the other methods with what has changed meanwhile.
-  public func didMiss(_ count: Int, members: [Member]) { Subscriber.requestCatchUp?() }
+  public func didMiss(_ count: Int, members: [Member]) {
+    Subscriber.catchesUp?.withLock { $0 = true }
+  }
 }
 
 extension Watcher {
