@@ -159,6 +159,9 @@ extension Simulation {
     guard window > 0, !isThin || direction.unacknowledged < direction.congestion.window else {
       return nil
     }
+    // As in TCP, the rest of a window waits. Otherwise its chunks would get smaller and smaller.
+    let least = min(StreamCongestion.segmentSize, direction.pending.count)
+    guard window >= least || direction.unacknowledged == 0 else { return nil }
     if isThin { window = min(window, direction.congestion.chunkSizeLimit) }
     let randomSize = 1 + Int(random.below(UInt64(Self.chunkSizeLimit)))
     let size = min(randomSize, window, direction.pending.count)
