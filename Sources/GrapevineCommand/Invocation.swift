@@ -25,7 +25,7 @@ public func runGrapevine(_ count: CInt, _ words: UnsafePointer<UnsafePointer<CCh
 /// Cuts each long run of hexadecimal digits, which may be a key that was put in the wrong place.
 func hidingKeys(in text: String) -> String {
   text.split(whereSeparator: { !$0.isHexDigit }).filter { $0.count >= 24 }
-    .reduce(text) { $0.replacing($1, with: "…") }
+    .sorted { $0.count > $1.count }.reduce(text) { $0.replacing($1, with: "…") }
 }
 
 /// Parses the command line of `grapevine` and dispatches to the requested command.

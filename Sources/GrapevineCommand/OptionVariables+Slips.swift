@@ -16,7 +16,7 @@ extension OptionVariables {
 
   /// Throws if the variables show that a node without a key file was meant to have one.
   func requireNoKeySetting() throws {
-    let (name, secrets) = (Self.name(of: "--key-file"), ["SECRET", "CRYPT"])
+    let (name, secrets) = (Self.name(of: "--key-file"), ["SECRET", "CRYPT", "PASSWORD"])
     let words: [Substring] = ["KEY", "KEYS", "KEYFILE", "KEYPATH", "KEYRING", "PSK"]
     if variables.contains(where: { "\($0.parts.name)" == name }) {
       throw UsageError("\(name) is empty: name a key file, or unset it to run without encryption")
@@ -51,7 +51,7 @@ extension OptionVariables {
       // A file's `export` or byte-order mark can end up in the name.
       return words.count > 1 && !Self.knownNames.contains(name)
         && (Suggestion.distance(String(words[0]), "GRAPEVINE") <= 2
-          || words[0].hasSuffix("GRAPEVINE"))
+          || words[0].hasSuffix("GRAPEVINE") || words[0] == "GRAPEVINEKEY")
         // Kubernetes describes each service in variables such as GRAPEVINE_PORT_7000_TCP.
         && (!isInPod || !words.contains("PORT") && !words.contains("SERVICE"))
     }

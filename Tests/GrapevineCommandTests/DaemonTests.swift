@@ -126,7 +126,7 @@ import Testing
     "GRAPEVINE_KEY_FILE=", "GRAPEVINE_KEY_FILE=\r", "GRAPEVINE_KEY=", "GRAPEVINE_KEY=swordfish",
     "GRAPEVINE_KEYFILE=swordfish", "GRAPEVINE_KY_FILE=swordfish", "GRAPEVINE_SECRET=swordfish",
     "export GRAPEVINE_KEY_FILE=swordfish", "\u{FEFF}GRAPEVINE_KEY_FILE=swordfish",
-    "GRAPEVINE_ENCRYPT=true",
+    "GRAPEVINE_ENCRYPT=true", "GRAPEVINEKEY_FILE=swordfish", "GRAPEVINE_PASSWORD=swordfish",
   ])
   func `a slip in a key setting stops only a node that would run without keys`(text: String) throws
   {

@@ -117,6 +117,7 @@ import Testing
   @Test func `a fatal error shows no key`() {
     let key = String(repeating: "0f", count: 32)
     #expect(hidingKeys(in: "“0x\(key)\\n\(key.prefix(34))” at fe80::1") == "“0x…\\n…” at fe80::1")
+    #expect(hidingKeys(in: "\(key.prefix(44)) or \(key)") == "… or …")
   }
 
   @Test func `a long value is truncated and followed by its size`() {

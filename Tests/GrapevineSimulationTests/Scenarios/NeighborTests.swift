@@ -106,9 +106,10 @@ import Testing
     #expect(try names(at: worker) == "s u w")
   }
 
-  @Test func `two seeds that list each other are found again with a further seed`() throws {
+  @Test(arguments: [[1, 2], [1]])
+  func `two seeds that list each other are found again with a further seed`(seeds: [Int]) throws {
     for host in 1...2 { start("s\(host)", at: host, seeds: [3 - host]) }
-    let worker = start("w", at: 3, seeds: [1, 2])
+    let worker = start("w", at: 3, seeds: seeds)
     try simulation.run(for: .seconds(3))
     for node in 0...1 { simulation.crash(node) }
     start("u", at: 4, seeds: [1, 2])

@@ -18,6 +18,16 @@ package struct SeedSample: Sendable, Hashable {
   /// The hash of the whole sample, which is never 0.
   var hash: UInt32 { Self.shorten(hashes.reduce(0) { mix64($0, UInt64($1)) }) }
 
+  /// Returns whether this sample had the hash `other` before one or two seeds were added.
+  func extends(_ other: UInt32) -> Bool {
+    hashes.indices.contains { first in
+      hashes.indices[first...].contains { second in
+        let rest = hashes.indices.filter { $0 != first && $0 != second }.map { hashes[$0] }
+        return !rest.isEmpty && SeedSample(hashes: rest).hash == other
+      }
+    }
+  }
+
   /// Returns the hashes that both samples have.
   func common(with other: SeedSample) -> [UInt32] { hashes.filter(other.hashes.contains) }
 

@@ -106,6 +106,7 @@ struct Admission: Sendable {
     let isLiteral = seeds.lookedUp.isEmpty && !other.flags.contains(.isLookedUp)
     return seeds.isFirstNode || own == other.seeds || own.hash == other.predecessor
       || (isNested || isLiteral) && common.contains { $0 != ownHash }
+      || isLiteral && own.extends(other.predecessor)
   }
 
   /// Returns whether this node is a visitor, and the sender is in another cluster than its first.
