@@ -4,7 +4,7 @@
 extension VersionedState {
   /// The state that readers see.
   @inline(__always)
-  var visible: VersionedState { content.held.isEmpty ? self : content.held[0] }
+  package var visible: VersionedState { content.held.isEmpty ? self : content.held[0] }
 
   /// The version at which the last update of several keys ended, or a later one; zero if none has.
   var updatedAt: Version { content.updatedAt }
@@ -66,9 +66,10 @@ extension VersionedState {
     }
     forEach(after: previous.version) { entry in
       guard !entry.isReserved else { return true }
+      let before = previous.find(entry.bytes.span, entry.header.key)
       if entry.isDeleted {
-        log.recordDeleted(previous.find(entry.bytes.span, entry.header.key), at: entry.version)
-      } else {
+        log.recordDeleted(before, at: entry.version)
+      } else if before?.hasSameValue(as: entry) != true {
         log.recordSet(entry)
       }
       return true

@@ -18,7 +18,7 @@ import Testing
       _ = try PushHeader.read(span, &reader)
       try PushHeader.validate(span, reader)
       if ChannelSection.isPresent(span, reader) { _ = try ChannelSection.read(span, reader) }
-    case .ping, .ack: _ = try Ping.read(span, &reader)
+    case .ping, .ack: _ = try Ping.read(span, &reader).introduction(in: span)
     case .pingRequest: _ = try PingRequest.read(span, &reader)
     case .request: _ = try Inquiry.readRequest(span, &reader)
     case .reply: _ = try Inquiry.readReply(span, &reader)

@@ -16,7 +16,7 @@ struct HistoryFailure: Error, CustomStringConvertible {
 /// - a state that claims to be complete equals the owner's state at m;
 /// - a live key stays live unless the owner has since deleted it at a version ≤ m;
 /// - a key's version never decreases, and a deleted key never reappears with an older version;
-/// - replaying the change log reproduces the stored state.
+/// - replaying the change log reproduces the state that readers see.
 struct ReplicaWatch {
   private(set) var progress = Progress.none
   /// The visible version of each key, or zero if the key is not visible.
@@ -50,7 +50,7 @@ extension ReplicaWatch {
         throw HistoryFailure(description: "is not whole at \(now)")
       }
     }
-    try listen(to: changes, held, isAtOnce: isAtOnce)
+    try listen(to: changes, Self.content(of: state.visible), isAtOnce: isAtOnce)
   }
 
   static func content(of state: VersionedState) -> [StoredEntry?] {
