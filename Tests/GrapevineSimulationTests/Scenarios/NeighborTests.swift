@@ -178,6 +178,11 @@ import Testing
     )
   }
 
+  @Test(.slow) func `a cluster stays apart although an outdated list has all its addresses`() throws
+  {
+    #expect(try Neighborhood(seed: 0x5EED_033F).run() == nil)
+  }
+
   @Test(.slow) func `clusters that trade addresses stay apart, and heal their own cuts`() throws {
     for index in 0..<Environment.caseCount(usual: 100) {
       let fault = try Neighborhood(seed: Environment.firstSeed + UInt64(index)).run()

@@ -102,7 +102,8 @@ struct Admission: Sendable {
     if isAgreed || node.configuration.label != nil { return true }
     // Otherwise this node's address proves nothing, because a DNS name of each cluster may list it.
     let (common, ownHash) = (own.common(with: other.seeds), SeedSample.hash(node.endpoint))
-    let isNested = common.count == min(own.hashes.count, other.seeds.hashes.count)
+    let counts = [own.hashes.count, other.seeds.hashes.count].sorted()
+    let isNested = common.count == counts[0] && 2 * common.count > counts[1]
     let isLiteral = seeds.lookedUp.isEmpty && !other.flags.contains(.isLookedUp)
     return seeds.isFirstNode || own == other.seeds || own.hash == other.predecessor
       || (isNested || isLiteral) && common.contains { $0 != ownHash }
