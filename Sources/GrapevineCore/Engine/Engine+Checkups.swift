@@ -44,7 +44,7 @@ extension Engine {
 
   /// The ``missingNames`` of this node and of those that answered the last checkup.
   package var reportedMissingNames: [String] {
-    let reports = queries.checkups.lastComplete?.answers.values.compactMap(\.report) ?? []
+    let reports = queries.checkups.lastComplete?.answers.compactMap(\.value.report) ?? []
     let names = Set(missingNames + reports.flatMap(\.missingNames))
     return names.filter { node.members.key(named: $0) == nil }.sorted()
   }

@@ -54,7 +54,9 @@ import Testing
         "/ready",
         "ready; no majority: these voters don't answer: node-2, node-3"
       )
-      #expect(node.problems.contains { $0.description.contains("node-2, node-3") })
+      try await eventually("the problem names them") {
+        node.problems.contains { $0.description.contains("node-2, node-3") }
+      }
       cluster.heal()
       try await shows(node, "/ready", "ready\n")
     }
