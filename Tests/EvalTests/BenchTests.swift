@@ -257,7 +257,9 @@ extension Thresholds {
     let folder = try TemporaryFolder()
     let program = "\(folder.path)/true"
     let image = Callgrind.withoutSections(try readBytes("/bin/echo"))
-    try OutputFile(path: program, mode: 0o700).write(image)
+    // Another test's child could inherit the open file, which could then not be executed.
+    try OutputFile(path: program + ".image", mode: 0o700).write(image)
+    #expect(try ChildProgram(["/bin/cp", program + ".image", program]).wait() == 0)
     let child = try ChildProgram([program, "one", "two"])
     #expect(child.wait() == 0)
     #expect(child.output == "one two\n")
