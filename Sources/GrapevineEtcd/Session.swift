@@ -80,7 +80,7 @@
         await state.wait { $0.isClosed }
         group.cancelAll()
       }
-      if let lease { await revoke(lease) }
+      if let lease { await revoke(lease, skipping: client.failedCount) }
       client.close()
     }
 
@@ -180,9 +180,10 @@
 
     /// Revokes the lease, trying the current connection and then each endpoint.
     ///
-    /// If all attempts fail, the lease expires in etcd.
-    private func revoke(_ lease: Lease) async {
-      for _ in 0...configuration.endpoints.count where !Task.isCancelled {
+    /// If all attempts fail, the lease expires in etcd. Each endpoint that has already failed saves
+    /// an attempt, so that an outage hardly delays a stop.
+    private func revoke(_ lease: Lease, skipping failedCount: Int = 0) async {
+      for _ in 0...configuration.endpoints.count - failedCount where !Task.isCancelled {
         do {
           return try await client.send(.revokeLease(lease.id))
         } catch {

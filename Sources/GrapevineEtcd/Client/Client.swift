@@ -63,6 +63,9 @@
       connection?.close()
     }
 
+    /// The number of endpoints that have failed since the last success.
+    var failedCount: Int { state.withLock { $0.failures.count } }
+
     /// An error that lists the latest failure of each endpoint.
     var outage: EtcdError {
       let (failures, hasSucceeded) = state.withLock { ($0.failures, $0.hasSucceeded) }

@@ -60,7 +60,9 @@ struct ShardRoutes: Sendable {
     case .noMembers, nil: "no member holds \(shard.name): serve “\(topic)” with \(count) shards"
     case .otherRules(let member): "the caller has \(count) shards, and \(member) a different number"
     case .noMajority: "no server of “\(topic)” reaches a majority: start more, or check the network"
-    case .noLocks: "no server of “\(topic)” can get locks yet: they are starting or cut off"
+    case .noLocks:
+      "no server of “\(topic)” can get locks yet: they are starting or cut off, "
+        + "or their lock store, such as etcd, is down"
     case .declined(let member): "\(member) can't take \(shard.name): see its log"
     case .moving: "\(shard.name) is on its way to a new holder"
     }

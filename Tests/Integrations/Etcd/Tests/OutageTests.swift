@@ -75,6 +75,18 @@ import Testing
     try await eventually("the hung connection is closed") { proxy.connectionCount == 0 }
   }
 
+  @Test func `Closing doesn't try every endpoint again once all have failed`() async throws {
+    let store = try await connect(proxy.url, proxy.url, proxy.url) {
+      $0.leaseDuration = .seconds(6)
+    }
+    let epoch = try await Caller(store).epoch
+    proxy.fault = .hang
+    try await eventually("the lease is lost") { !store.guarantees("key", epoch: epoch) }
+    try await Task.sleep(for: .seconds(8))
+    // Four attempts would take 8 s.
+    #expect(await ContinuousClock().measure { await store.close() } < .seconds(6))
+  }
+
   @Test(arguments: [Proxy.Fault.hang, .reset])
   func `Connecting skips a broken endpoint, and names it if there is no other`(fault: Proxy.Fault)
     async throws
