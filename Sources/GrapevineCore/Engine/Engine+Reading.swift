@@ -85,7 +85,8 @@ extension Engine {
   @inline(__always)
   package func entry(_ key: String, of name: String) -> Entry? {
     guard let member = node.members.key(named: name), let slot = node.members.slot(of: member),
-      let entry = node.members.state(slot).visible.find(key), !entry.isDeleted, !entry.isReserved
+      let entry = node.members.state(slot).visible.find(key), !entry.isDeleted, !entry.isReserved,
+      entry.header.lifetime == 0 || !entry.hasEnded(after: absence(slot, now: node.clock))
     else { return nil }
     return entry.entry
   }
@@ -148,13 +149,18 @@ extension Engine {
     return MemberSealing(text: entry.entry.text)
   }
 
+  /// Returns the time since a member went down or left, or zero while it is live.
+  private func absence(_ slot: Int, now: Instant) -> TimeAmount {
+    node.members.isLive(slot) ? .zero : max(now, node.clock).since(node.members[slot].departedAt)
+  }
+
   func makeMember(_ slot: Int, now: Instant, withEntries: Bool, previews: Previews = Previews())
     -> Member
   {
     let record = node.members[slot]
     let visible = record.state.visible
-    let elapsed = max(now, node.clock).since(record.departedAt)
-    let remaining = node.configuration.memberExpiry - Duration(elapsed)
+    let absence = absence(slot, now: now)
+    let remaining = node.configuration.memberExpiry - Duration(absence)
     return Member(
       id: record.id,
       address: record.endpoint,
@@ -168,7 +174,7 @@ extension Engine {
       sealing: sealing(of: record.state),
       expiry: record.isLive ? nil : max(.zero, remaining),
       isSelf: record.key == node.key,
-      content: withEntries ? MemberEntries(visible) : MemberEntries([])
+      content: withEntries ? MemberEntries(visible, absence: absence) : MemberEntries([])
     )
   }
 }

@@ -46,7 +46,7 @@ final class Checks {
   func inspect(_ node: Int, in simulation: Simulation) {
     guard simulation.recorder != nil else { return }
     let engine = simulation.nodes[node].engine
-    let members = engine.members(now: simulation.clockReading(of: node))
+    let members = engine.members(now: simulation.clockReading(of: node)).map(\.keepingEndedKeys)
     for check in all { check.inspect(members, engine, of: node) }
   }
 

@@ -124,7 +124,8 @@ import Testing
     now = now + .seconds(1)
     try set("kept", nil)
     try set("later", 2)
-    #expect(engine.version(of: "node") == 3)
+    // Replicas must learn that a key no longer has a time to live, but not of a renewal.
+    #expect(engine.version(of: "node") == 4)
     engine.advance(to: now)
     now = now + .seconds(1)
     #expect(engine.entry("short", of: "node") != nil)
@@ -133,7 +134,7 @@ import Testing
     now = now + .seconds(1)
     engine.advance(to: now)
     #expect(engine.entry("later", of: "node") == nil && engine.entry("kept", of: "node") != nil)
-    #expect(engine.version(of: "node") == 5)
+    #expect(engine.version(of: "node") == 6)
     #expect(throws: StateError.timeToLiveNotPositive(key: "k", timeToLive: .zero)) {
       try engine.update([.set(key: "k", value: [], timeToLive: .zero)], now: now)
     }

@@ -32,7 +32,10 @@ import Testing
       var snapshots = node.view(of: load).makeAsyncIterator()
       #expect(await snapshots.next()?.values == [1])
       try node.set(load, 1, timeToLive: .milliseconds(20))
-      #expect(await snapshots.next()?.values == [])
+      // The new time to live is a change of its own.
+      var values = await snapshots.next()?.values
+      if values == [1] { values = await snapshots.next()?.values }
+      #expect(values == [])
       Task { node.close() }
       #expect(await snapshots.next()?.values == nil)
     }

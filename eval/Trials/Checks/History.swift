@@ -126,6 +126,8 @@ struct InstanceHistory {
     var deletions: [Version] = []
     /// When the key expires, on its owner's clock, or nil if it never does.
     var expiresAt: Instant?
+    /// The time to live of the last write, which replicas know.
+    var timeToLive: Duration = .zero
     /// Whether the key was ever deleted at a version that only its owner knows.
     var hasUntrackedDeletion = false
   }
@@ -176,8 +178,12 @@ struct InstanceHistory {
     case .set(let name, let value, let timeToLive):
       let index = index(of: name)
       let key = keyRecords[index]
-      if !key.isLive || write(at: key.version)?.value != value {
+      let lifetime = timeToLive ?? .zero
+      if !key.isLive || write(at: key.version)?.value != value || lifetime > key.timeToLive
+        || lifetime * 2 < key.timeToLive
+      {
         append(Write(keyIndex: index, value: value))
+        keyRecords[index].timeToLive = lifetime
       }
       let expiresAt = timeToLive.map { now + $0 }
       keyRecords[index].expiresAt = expiresAt

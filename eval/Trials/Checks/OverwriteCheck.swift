@@ -25,7 +25,7 @@ package final class OverwriteCheck: FullCheck, Check {
   package func didHandle(_ input: Input, _ engine: Engine, at node: Int) {
     guard engine.node.outbox.metrics.snapshotsIn != snapshotCounts[node] else { return }
     snapshotCounts[node] = engine.node.outbox.metrics.snapshotsIn
-    let members = engine.members(now: simulation.clockReading(of: node))
+    let members = engine.members(now: simulation.clockReading(of: node)).map(\.keepingEndedKeys)
     inspect(members, engine, of: node)
   }
 

@@ -104,6 +104,11 @@ package struct Reencoder {
       Section.end(field, in: &output)
     }
     if let state = section.state { try copy(state) }
+    if let lifetimes = section.state?.lifetimes, !lifetimes.isEmpty {
+      let field = Section.begin(tag: Section.Tag.lifetimes, in: &output)
+      output += source[lifetimes]
+      Section.end(field, in: &output)
+    }
     if section.state?.hasUpdate == true { Section.writeUpdateMark(to: &output) }
     section.exit?.write(to: &output)
     section.signal?.write(from: source, to: &output)

@@ -157,7 +157,7 @@ final class EventQueue: Sendable {
     guard catchesUp, let overflow = gap.overflow, let (engine, now) = overflow.snapshot else {
       return log.write(.warning, "a subscriber was too slow", ["missed": "\(gap.count)"])
     }
-    let known = engine.members(now: now)
+    let known = engine.members(now: now).map(\.keepingEndedKeys)
     let catchUp = CatchUp(Difference(after: overflow.restOfInput, from: known, to: gap.members))
     state.withLock { if !$0.isDiscarded { $0.catchUp = catchUp } }
   }

@@ -121,6 +121,11 @@ extension EntryHeader {
 
   /// Returns the entry's encoded size in a section, if the previous entry has version `last`.
   func size(after last: Version) -> Int { varintSize(version - last) + content.count }
+
+  /// Returns the entry's size in a page with this base, where its time to live follows it.
+  func storedSize(after base: Version) -> Int {
+    size(after: base) + (lifetime > 0 ? varintSize(UInt64(lifetime)) : 0)
+  }
 }
 
 extension StoredEntry {

@@ -44,6 +44,8 @@ package struct Section: Sendable {
     package var entries: Range<Int>
     /// Whether an update of several keys may end above `base`.
     package var hasUpdate: Bool = false
+    /// The entries' times to live; see ``EntryReader``.
+    package var lifetimes: Range<Int> = 0..<0
 
     /// Whether the field only says that the version `end` exists.
     var isPointer: Bool { base == end && !isComplete && !isSnapshot }
@@ -73,6 +75,7 @@ package struct Section: Sendable {
     /// See ``Introduction``.
     package static let introduction: UInt8 = 17
     package static let update: UInt8 = 18
+    package static let lifetimes: UInt8 = 19
   }
 
   package static let completeFlag: UInt8 = 1
@@ -141,6 +144,7 @@ package struct Section: Sendable {
         exit = try ExitMark.read(bytes, &field)
       case Tag.checked: exit?.isChecked = true
       case Tag.update: state?.hasUpdate = true
+      case Tag.lifetimes: state?.lifetimes = field.offset..<field.end
       case Tag.turn...Tag.hints, Tag.longPiece...Tag.isolation:
         guard case nil = signal else { throw .malformed }
         signal = try Signal.read(tag, bytes, &field)
@@ -266,6 +270,8 @@ package struct Section: Sendable {
 package struct EntryHeader: Hashable, Sendable {
   package var version: Version
   package var isDeleted: Bool
+  /// The time to live in milliseconds, or zero; a section has it in a field of its own.
+  package var lifetime: UInt32 = 0
   package var key: Range<Int>
   package var value: Range<Int>
 

@@ -40,13 +40,15 @@ package struct EarlySections: Sendable {
   ) {
     // Each lane brings a copy.
     let isKnown = items.contains {
-      $0.key == key && $0.state.base == state.base && $0.bytes.count == state.entries.count
+      $0.key == key && $0.state.base == state.base && $0.state.entries.count == state.entries.count
     }
     guard !isKnown else { return }
     var moved = state
     moved.entries = 0..<state.entries.count
-    items.append(Item(key: key, arrivedAt: now, state: moved, bytes: copy(bytes, state.entries)))
-    size += state.entries.count
+    let content = copy(bytes, state.entries) + copy(bytes, state.lifetimes)
+    moved.lifetimes = state.entries.count..<content.count
+    items.append(Item(key: key, arrivedAt: now, state: moved, bytes: content))
+    size += content.count
     while items.count > Self.limit || size > Self.sizeLimit {
       size -= items.removeFirst().bytes.count
     }

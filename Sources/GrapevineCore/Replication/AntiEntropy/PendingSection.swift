@@ -105,6 +105,7 @@ extension MemberRecord {
       in: &bytes
     )
     let entriesStart = bytes.count
+    var lifetimes = LifetimeWriter()
     state.forEach(after: last) { entry in
       let size = entry.size(after: last)
       guard size <= entryLimit else {
@@ -112,11 +113,13 @@ extension MemberRecord {
         return false
       }
       let isFirst = bytes.count == entriesStart
-      guard bytes.count + size <= (isFirst ? limit : min(limit, shareEnd)) else {
+      let end = bytes.count + size + lifetimes.size(adding: entry.header)
+      guard end <= (isFirst ? limit : min(limit, shareEnd)) else {
         outcome = isFirst ? .bufferFull : .partial
         return false
       }
       entry.write(after: last, to: &bytes)
+      lifetimes.add(entry.header)
       last = entry.version
       pending.sentCount += 1
       return true
@@ -128,6 +131,7 @@ extension MemberRecord {
       pending.replica = state.progress
     }
     Section.end(mark, in: &bytes)
+    lifetimes.write(to: &bytes)
     return outcome
   }
 }

@@ -46,9 +46,11 @@ package struct SnapshotWriter: Sendable {
       in: &bytes
     )
     hasBegun = true
-    let isDone = hasWrittenRuns && writeEntries(to: &bytes, limit: limit)
+    var lifetimes = LifetimeWriter()
+    let isDone = hasWrittenRuns && writeEntries(to: &bytes, &lifetimes, limit: limit)
     if isDone { Section.markComplete(mark, in: &bytes) }
     Section.end(mark, in: &bytes)
+    lifetimes.write(to: &bytes)
     return isDone
   }
 
@@ -83,16 +85,22 @@ package struct SnapshotWriter: Sendable {
     return !isFull
   }
 
-  private mutating func writeEntries(to bytes: inout [UInt8], limit: Int) -> Bool {
+  private mutating func writeEntries(
+    to bytes: inout [UInt8],
+    _ lifetimes: inout LifetimeWriter,
+    limit: Int
+  ) -> Bool {
     let start = bytes.count
     var previous = lastSent
     var isDone = true
     entries.forEach(after: lastSent) { entry in
-      guard bytes.count == start || bytes.count + entry.size(after: previous) <= limit else {
+      let size = entry.size(after: previous) + lifetimes.size(adding: entry.header)
+      guard bytes.count == start || bytes.count + size <= limit else {
         isDone = false
         return false
       }
       entry.write(after: previous, to: &bytes)
+      lifetimes.add(entry.header)
       previous = entry.version
       return true
     }

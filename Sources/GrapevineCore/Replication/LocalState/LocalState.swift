@@ -38,13 +38,12 @@ package struct LocalState: Sendable {
   ) throws(StateError) {
     try node.checkWritable()
     node.recordReservedKey(key)
-    set(key, value, dueAt: nil, &node)
+    set(key, value, for: nil, &node)
   }
 
   private mutating func apply(_ change: Change, _ node: inout LocalNode) {
     switch change {
-    case .set(let key, let value, let duration):
-      set(key, value, dueAt: duration.map { node.clock + $0 }, &node)
+    case .set(let key, let value, let duration): set(key, value, for: duration, &node)
     case .delete(let key): delete(key, &node)
     }
   }
@@ -52,12 +51,12 @@ package struct LocalState: Sendable {
   private mutating func set(
     _ key: String,
     _ value: [UInt8],
-    dueAt: Instant?,
+    for duration: Duration?,
     _ node: inout LocalNode
   ) {
     let slot = node.slot
     compactIfFull(for: key, &node)
-    var dueAt = dueAt
+    var dueAt = duration.map { node.clock + $0 }
     if !timeToLive.isEmpty || tombstones.items.count > 0,
       let old = node.members.state(slot).find(key)?.version
     {
@@ -65,7 +64,7 @@ package struct LocalState: Sendable {
       let oldDueAt = timeToLive.remove(old)
       if Mutation.keepOldTimeToLive.isEnabled { dueAt = dueAt ?? oldDueAt }
     }
-    _ = node.members.update(slot) { $0.state.set(key: key, value: value) }
+    _ = node.members.update(slot) { $0.state.set(key: key, value: value, timeToLive: duration) }
     if let dueAt, let version = node.members.state(slot).find(key)?.version {
       timeToLive.add(version, dueAt: dueAt)
     }

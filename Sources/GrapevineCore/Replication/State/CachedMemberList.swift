@@ -44,7 +44,9 @@ package struct CachedMemberList: Sendable {
     let elapsed = Duration(now.since(exchange(&time, with: now)))
     guard hasDeparted else { return }
     for index in members.indices {
-      if let expiry = members[index].expiry { members[index].expiry = max(.zero, expiry - elapsed) }
+      guard let expiry = members[index].expiry else { continue }
+      members[index].expiry = max(.zero, expiry - elapsed)
+      members[index].content.absence += TimeAmount(elapsed)
     }
   }
 

@@ -215,7 +215,7 @@ extension EntryLog {
       last += 1
       size += pages[last].size
     }
-    let needed = pages[last].bytes.count + header.size(after: pages[last].base)
+    let needed = pages[last].bytes.count + header.storedSize(after: pages[last].base)
     let capacity = pages[last].capacity
     guard needed > capacity else { return last }
     // Unused capacity may reach a quarter of the log's size, or more while the log is tiny.

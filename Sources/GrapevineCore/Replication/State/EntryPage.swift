@@ -2,8 +2,9 @@ import GrapevineHashing
 
 /// Stores consecutive entries of an ``EntryLog`` in one allocation, in ascending version order.
 ///
-/// Entries are stored in wire format, with versions relative to the page's `base`. The bytes are
-/// append-only, so an entry that was read from a page never changes.
+/// Entries are stored in wire format, with versions relative to the page's `base`. A time to live
+/// follows its entry. The bytes are append-only, so an entry that was read from a page never
+/// changes.
 struct EntryPage: Sendable {
   /// The version that entry versions are stored relative to; every entry has a higher version.
   let base: Version
@@ -66,11 +67,15 @@ extension EntryPage {
     let key = offset..<offset + keySize
     offset = key.upperBound
     let valueSize = Int(readVarint(at: &offset))
+    let value = offset..<offset + valueSize
+    offset = value.upperBound
+    let lifetime = offset < end(of: index) ? UInt32(truncatingIfNeeded: readVarint(at: &offset)) : 0
     return EntryHeader(
       version: version,
       isDeleted: isDeleted,
+      lifetime: lifetime,
       key: key,
-      value: offset..<offset + valueSize
+      value: value
     )
   }
 
@@ -91,7 +96,8 @@ extension EntryPage {
 
   /// Returns whether another entry fits in the page.
   func hasCapacity(for header: EntryHeader) -> Bool {
-    offsets.count < Self.positionLimit && bytes.count + header.size(after: base) <= Self.sizeLimit
+    offsets.count < Self.positionLimit
+      && bytes.count + header.storedSize(after: base) <= Self.sizeLimit
   }
 
   /// Returns the most bytes that this page would have with a later one's entries; nil if too many.
@@ -142,6 +148,10 @@ extension EntryPage {
 
   private func start(of index: Int) -> Int { Int(offsets[index] & ~Self.vacantBit) }
 
+  private func end(of index: Int) -> Int {
+    index + 1 < offsets.count ? start(of: index + 1) : bytes.count
+  }
+
   /// Returns the offset of the first byte after an entry's version.
   private func contentStart(of index: Int) -> Int {
     var offset = start(of: index)
@@ -189,12 +199,14 @@ extension EntryPage {
   mutating func append(_ header: EntryHeader, _ source: Span<UInt8>) {
     beginEntry(header)
     bytes.append(header.content, of: source)
+    if header.lifetime > 0 { bytes.appendVarint(UInt64(header.lifetime)) }
   }
 
   /// Appends a copy of an entry.
   mutating func append(_ entry: StoredEntry) {
     beginEntry(entry.header)
     bytes.append(contentsOf: entry.content)
+    if entry.header.lifetime > 0 { bytes.appendVarint(UInt64(entry.header.lifetime)) }
   }
 
   private mutating func beginEntry(_ header: EntryHeader) {
@@ -211,7 +223,7 @@ extension EntryPage {
   /// Marks a position as vacant and returns the entry's share of ``entriesSize``.
   mutating func vacate(_ index: Int) -> Int {
     precondition(!isVacant(index), "place \(index) is vacant")
-    let end = index + 1 < offsets.count ? start(of: index + 1) : bytes.count
+    let end = end(of: index)
     let size = end - start(of: index) + Self.offsetSize
     vacantByteCount += UInt32(end - start(of: index))
     if tombstoneCount > 0, isDeleted(index) { tombstoneCount -= 1 }
@@ -233,8 +245,8 @@ extension EntryPage {
       try require(start(of: index) == end, "an entry begins at \(start(of: index)), not \(end)")
       try require(header.version > last, "version \(header.version) follows \(last)")
       last = header.version
-      if isVacant(index) { vacant += header.value.upperBound - end + Self.offsetSize }
-      end = header.value.upperBound
+      if isVacant(index) { vacant += header.storedSize(after: base) + Self.offsetSize }
+      end += header.storedSize(after: base)
     }
     try require(end == bytes.count, "entries end at \(end) of \(bytes.count)")
     try require(entryCount == offsets.indices.count { !isVacant($0) }, "counts differ")

@@ -178,6 +178,13 @@ public struct Member: Sendable, Hashable, Codable {
   /// The value is always nil in a snapshot from `Node.memberSummaries`.
   public subscript(key: String) -> [UInt8]? { content[key] }
 
+  /// The member as events describe it: no event says that an absent member's time to live ended.
+  package var keepingEndedKeys: Member {
+    var member = self
+    member.content.absence = .zero
+    return member
+  }
+
   private enum CodingKeys: String, CodingKey {
     case name
     case generation

@@ -10,9 +10,11 @@ struct MemberEntries: Sendable {
   }
 
   private let content: Content
+  /// The time since the member went down or left, which ends its keys' times to live.
+  var absence: TimeAmount = .zero
 
-  init(_ state: VersionedState) {
-    content = .shared(state)
+  init(_ state: VersionedState, absence: TimeAmount) {
+    (content, self.absence) = (.shared(state), absence)
   }
 
   init(_ entries: [Entry]) {
@@ -31,7 +33,7 @@ struct MemberEntries: Sendable {
     case .shared(let state):
       var count = 0
       state.forEach { entry in
-        if !entry.isDeleted, !entry.isReserved { count += 1 }
+        if !entry.isDeleted, isShown(entry) { count += 1 }
         return true
       }
       return count
@@ -44,9 +46,12 @@ struct MemberEntries: Sendable {
     case .decoded(let entries):
       return entries.first { !$0.isDeleted && $0.key.hasSameBytes(as: key) }?.value
     case .shared(let state):
-      guard !key.utf8.starts(with: ReservedKeys.prefix.utf8) else { return nil }
-      return state.find(key).flatMap { $0.isDeleted ? nil : $0.value }
+      return state.find(key).flatMap { !$0.isDeleted && isShown($0) ? $0.value : nil }
     }
+  }
+
+  private func isShown(_ entry: StoredEntry) -> Bool {
+    !entry.isReserved && !entry.hasEnded(after: absence)
   }
 
   private func filtered(where isIncluded: (_ isDeleted: Bool) -> Bool) -> [Entry] {
@@ -55,7 +60,7 @@ struct MemberEntries: Sendable {
     case .shared(let state):
       var entries: [Entry] = []
       state.forEach { entry in
-        if isIncluded(entry.isDeleted), !entry.isReserved { entries.append(entry.entry) }
+        if isIncluded(entry.isDeleted), isShown(entry) { entries.append(entry.entry) }
         return true
       }
       return entries

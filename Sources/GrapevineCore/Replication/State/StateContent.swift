@@ -74,19 +74,15 @@ extension StateContent {
     repackIfNeeded()
   }
 
-  /// Keeps only the entries that satisfy `isKept`, then appends `added`.
+  /// Removes the `dropped` entries, then appends `added`.
   ///
   /// The added entries must have higher versions than the kept entries.
-  mutating func replace(keeping isKept: (StoredEntry) -> Bool, adding added: EntryLog) {
-    var position = log.first()
-    while let current = position {
-      position = log.next(after: current)
-      if case let entry = log[current], !isKept(entry) { remove(entry, at: current) }
-    }
+  mutating func replace(dropping dropped: [EntryLog.Position], adding added: EntryLog) {
+    for position in dropped { remove(log[position], at: position) }
     let lastKept = log.lastPosition
     log.append(contentsOf: added)
     tombstoneFloor = 0
-    position = lastKept.map(log.next(after:)) ?? log.first()
+    var position = lastKept.map(log.next(after:)) ?? log.first()
     while let current = position {
       let entry = log[current]
       addToIndex(current, entry.header, entry.bytes.span)

@@ -12,7 +12,8 @@ package struct StoredEntry: Sendable {
   }
 
   /// Encodes an entry into a buffer of its own; a tombstone has no value.
-  package init(key: String, value: [UInt8], version: Version, isDeleted: Bool) {
+  package init(key: String, value: [UInt8], version: Version, isDeleted: Bool, lifetime: UInt32 = 0)
+  {
     let keySize = key.utf8.count
     var bytes: [UInt8] = []
     bytes.reserveCapacity(1 + varintSize(UInt64(keySize)) + keySize + 5 + value.count)
@@ -26,6 +27,7 @@ package struct StoredEntry: Sendable {
     let header = EntryHeader(
       version: version,
       isDeleted: isDeleted,
+      lifetime: lifetime,
       key: keyEnd - keySize..<keyEnd,
       value: valueStart..<bytes.count
     )
@@ -45,6 +47,13 @@ package struct StoredEntry: Sendable {
   /// The entry in its public, decoded form.
   package var entry: Entry {
     Entry(key: key, value: value, version: version, isDeleted: isDeleted)
+  }
+
+  /// Returns whether the entry's time to live has ended, if its owner has been away for `absence`.
+  ///
+  /// The owner may have renewed the entry until it went down or left.
+  func hasEnded(after absence: TimeAmount) -> Bool {
+    header.lifetime > 0 && absence >= .milliseconds(UInt64(header.lifetime))
   }
 
   /// Returns whether both entries have the same value and the same deletion flag.

@@ -88,11 +88,8 @@ extension VersionedState {
     if version >= section.compacted { adopt(compacted: section.compacted) }
     let oldVersion = version
     defer { if version > oldVersion { recordHorizon(section.horizon) } }
-    var reader = WireReader(section.entries)
-    var last = section.base
-    while !reader.isAtEnd {
-      guard let header = try? EntryHeader.read(bytes, &reader, after: last) else { break }
-      last = header.version
+    var reader = EntryReader(section)
+    while let header = reader.next(bytes) {
       guard header.version > version else { continue }
       guard header.key.count <= limits.keySize, header.value.count <= limits.valueSize,
         entryCount < limits.entryCount || find(bytes, header.key) != nil
@@ -131,13 +128,8 @@ extension VersionedState {
     let acceptance = Acceptance.snapshot(snapshot.progress, own: progress)
     guard acceptance == .accepted else { return acceptance }
     guard version >= snapshot.base else { return .gap }
-    var runs = snapshot.retained[...]
-    var keptCount: UInt64 = 0
-    forEach { entry in
-      if snapshot.keeps(entry, &runs) { keptCount += 1 }
-      return true
-    }
-    guard keptCount == snapshot.retainedCount else {
+    let dropped = snapshot.droppedEntries(of: self.log)
+    guard UInt64(entryCount - dropped.count) == snapshot.retainedCount else {
       // This replica may lack a key that the owner rewrote after the snapshot's version. Treat the
       // snapshot as foreign only if the horizon rules that out.
       return horizon > snapshot.progress.version ? .refused : .foreign
@@ -145,9 +137,8 @@ extension VersionedState {
     let wasRecording = beginChange(&log)
     defer { endChange(&log, wasRecording: wasRecording) }
     let previous = self
-    runs = snapshot.retained[...]
     replace(
-      keeping: { snapshot.keeps($0, &runs) },
+      dropping: dropped,
       adding: snapshot.entries,
       version: snapshot.progress.version,
       compacted: snapshot.progress.compacted
@@ -155,25 +146,28 @@ extension VersionedState {
     // A snapshot doesn't say whether it has an update.
     markUpdate()
     log.appliedCount += snapshot.entries.entryCount
-    recordDifferences(from: previous, snapshot, &log)
+    recordDifferences(from: previous, dropped, snapshot, &log)
     return .accepted
   }
 
   private func recordDifferences(
     from previous: VersionedState,
+    _ dropped: [EntryLog.Position],
     _ snapshot: StagedSnapshot,
     _ log: inout ChangeLog
   ) {
-    previous.forEach { entry in
+    for entry in dropped.lazy.map({ previous.log[$0] }) where log.isRecording || entry.isReserved {
       let current = find(entry.bytes.span, entry.header.key)
       if current == nil || current?.isDeleted == true { log.recordDeleted(entry, at: version) }
-      return true
     }
     snapshot.entries.forEach { entry in
-      guard !entry.isDeleted else { return true }
+      guard log.isRecording || entry.isReserved else { return true }
       let before = previous.find(entry.bytes.span, entry.header.key)
-      let isKnown = before?.hasSameValue(as: entry) == true
-      if !isKnown { log.recordSet(entry) }
+      if !entry.isDeleted {
+        if before?.hasSameValue(as: entry) != true { log.recordSet(entry) }
+      } else if let before, snapshot.retains(before.version) {
+        log.recordDeleted(before, at: version)
+      }
       return true
     }
   }
@@ -229,29 +223,44 @@ package struct StagedSnapshot: Sendable {
     _ bytes: Span<UInt8>,
     limits: EntryLimits
   ) -> Bool {
-    var reader = WireReader(state.entries)
-    var lastVersion = state.base
-    while !reader.isAtEnd {
-      guard let header = try? EntryHeader.read(bytes, &reader, after: lastVersion),
-        header.key.count <= limits.keySize, header.value.count <= limits.valueSize,
+    var reader = EntryReader(state)
+    while let header = reader.next(bytes) {
+      guard header.key.count <= limits.keySize, header.value.count <= limits.valueSize,
         entries.entryCount < limits.entryCount,
         retainedCount < UInt64(limits.entryCount - entries.entryCount),
-        header.version > self.lastVersion,
+        header.version > lastVersion,
         !header.isDeleted || header.version > progress.compacted
       else { return false }
       lastVersion = header.version
-      self.lastVersion = lastVersion
       _ = entries.append(header, bytes)
     }
     return true
   }
 
-  /// Returns whether the receiver keeps its existing `entry`.
+  func retains(_ version: Version) -> Bool {
+    retained[retained.partitionPoint { $0.upperBound >= version }...].first?.contains(version)
+      == true
+  }
+
+  /// Returns the receiver's entries that it doesn't keep, in ascending order.
   ///
-  /// Call this in ascending version order, with `runs` initialized to ``retained``.
-  func keeps(_ entry: StoredEntry, _ runs: inout ArraySlice<ClosedRange<Version>>) -> Bool {
-    while let run = runs.first, run.upperBound < entry.version { runs.removeFirst() }
-    guard runs.first?.contains(entry.version) == true else { return false }
-    return !entry.isDeleted || entry.version > progress.compacted
+  /// - Complexity: O(runs × log(entries) + tombstones + the result), however many entries stay.
+  func droppedEntries(of log: EntryLog) -> [EntryLog.Position] {
+    var dropped: [EntryLog.Position] = []
+    var tombstone = log.firstTombstone(from: log.first())
+    for index in 0...retained.count {
+      let start = index > 0 ? retained[index - 1].upperBound : 0
+      while let current = tombstone, log[current].version <= min(start, progress.compacted) {
+        if retains(log[current].version) { dropped.append(current) }
+        tombstone = log.firstTombstone(from: log.next(after: current))
+      }
+      let last = index < retained.count ? retained[index].lowerBound - 1 : .max
+      var position = log.first(after: start)
+      while let current = position, log[current].version <= last {
+        dropped.append(current)
+        position = log.next(after: current)
+      }
+    }
+    return dropped
   }
 }

@@ -42,8 +42,8 @@ extension VersionedState {
   private func isWithin(_ limits: EntryLimits, with section: Section.State, _ bytes: Span<UInt8>)
     -> Bool
   {
-    var (reader, count) = (WireReader(section.entries), entryCount)
-    while let header = try? EntryHeader.read(bytes, &reader, after: 0) {
+    var (reader, count) = (EntryReader(section), entryCount)
+    while let header = reader.next(bytes) {
       guard header.key.count <= limits.keySize, header.value.count <= limits.valueSize else {
         return false
       }

@@ -85,12 +85,26 @@ extension VersionedState {
 // MARK: Changes by the owner
 
 extension VersionedState {
-  /// Sets `key` at the next version; returns false and does nothing if the value is unchanged.
-  package mutating func set(key: String, value: [UInt8]) -> Bool {
-    let entry = StoredEntry(key: key, value: value, version: version + 1, isDeleted: false)
-    let isUnchanged = find(entry.bytes.span, entry.header.key)?.hasSameValue(as: entry) == true
-    if !isUnchanged { put(entry) }
-    return !isUnchanged
+  /// Sets `key` at the next version; returns false and does nothing for a mere renewal.
+  ///
+  /// A renewal has the same value, and from half to all of the time to live that replicas know.
+  package mutating func set(key: String, value: [UInt8], timeToLive: Duration? = nil) -> Bool {
+    let rounded = timeToLive.map { (TimeAmount($0) + .nanoseconds(999_999)).wholeMilliseconds }
+    let lifetime = UInt32(clamping: rounded ?? 0)
+    let entry = StoredEntry(
+      key: key,
+      value: value,
+      version: version + 1,
+      isDeleted: false,
+      lifetime: lifetime
+    )
+    if let old = find(entry.bytes.span, entry.header.key), old.hasSameValue(as: entry),
+      lifetime <= old.header.lifetime, old.header.lifetime - lifetime <= lifetime
+    {
+      return false
+    }
+    put(entry)
+    return true
   }
 
   /// Writes a tombstone at the next version; returns false and does nothing if there is no such
@@ -177,11 +191,11 @@ extension VersionedState {
     content.compacted = bound
   }
 
-  /// Keeps only the entries that satisfy `isKept`, then appends `added`.
+  /// Removes the `dropped` entries, then appends `added`.
   ///
   /// The added entries must have higher versions than the kept entries.
   package mutating func replace(
-    keeping isKept: (StoredEntry) -> Bool,
+    dropping dropped: [EntryLog.Position],
     adding added: EntryLog,
     version newVersion: Version,
     compacted newCompacted: Version
@@ -191,7 +205,7 @@ extension VersionedState {
         || Mutation.skipSnapshotCheck.isEnabled,
       "a snapshot goes back"
     )
-    content.replace(keeping: isKept, adding: added)
+    content.replace(dropping: dropped, adding: added)
     version = newVersion
     content.compacted = newCompacted
     content.horizon = newVersion

@@ -189,7 +189,7 @@ struct VersionedStateTests {
     var state = Samples.state()
     state.compact(upTo: 0)
     #expect(state.next(after: 0) == nil && state.entry(at: 0) == nil)
-    state.replace(keeping: { _ in true }, adding: EntryLog(), version: 5, compacted: 3)
+    state.replace(dropping: [], adding: EntryLog(), version: 5, compacted: 3)
     state.checkInvariants()
     #expect(state.progress == Progress(version: 5, compacted: 3))
     _ = state.set(key: "a", value: [])
