@@ -55,6 +55,7 @@ declare -A promises=(
   [majority-keeps-claim]=exclusion [majority-skips-stop]=exclusion [majority-never-probes]=progress
   [roster-skips-old-set]=exclusion [roster-trusts-rest]=exclusion
   [message-waits-for-slowest]=delay [message-ignores-congestion]=traffic
+  [message-hides-misses]=messages
   [service-sheds-slow-calls]=harmlessness [service-never-sheds]=capacity [service-repeats-calls]=once
   [service-denies-timeouts]=honesty [service-outlasts-unload]=unload [service-skips-drain]=moves
   [service-ignores-turns]=order

@@ -21,12 +21,18 @@ package struct ShardRequest: Sendable, Equatable {
   }
 
   package init?(_ bytes: [UInt8]) {
-    func number(at offset: Int) -> Int { Int(bytes[offset]) | Int(bytes[offset + 1]) << 8 }
-    guard bytes.count >= 5, case let end = 5 + number(at: 2), end <= bytes.count,
+    guard case let end = Self.envelopeSize(of: bytes), end >= 5,
+      end - 5 == Int(bytes[2]) | Int(bytes[3]) << 8,
       case let key = String(decoding: bytes[5..<end], as: UTF8.self),
       key.utf8.elementsEqual(bytes[5..<end])
     else { return nil }
-    self.init(shardCount: number(at: 0), key: key, depth: bytes[4], body: bytes[end...])
+    let shardCount = Int(bytes[0]) | Int(bytes[1]) << 8
+    self.init(shardCount: shardCount, key: key, depth: bytes[4], body: bytes[end...])
+  }
+
+  /// Returns the number of bytes before the body of an encoded request.
+  static func envelopeSize(of bytes: [UInt8]) -> Int {
+    bytes.count < 5 ? 0 : min(5 + (Int(bytes[2]) | Int(bytes[3]) << 8), bytes.count)
   }
 
   /// The number of the key's shard.
@@ -65,7 +71,7 @@ package enum ShardReply: Sendable, Equatable {
 
   package var response: CallResponse {
     switch self {
-    case .answer(let body): .answer([0] + body)
+    case .answer(let body): .answer(body, in: [0])
     case .refusal(let reason): .answer([1] + reason.utf8.prefix(Self.reasonSizeLimit))
     }
   }

@@ -53,9 +53,11 @@ extension Engine {
     deadline: Instant,
     isNested: Bool = false,
     context: [UInt8] = [],
+    envelopeSize: Int = 0,
     now: Instant
   ) throws(MessageRefusal) -> (id: CallID, members: [MemberID]) {
     tick(now)
+    try MessageRefusal.check(topic: topic, payloadSize: payload.count - envelopeSize)
     return try messaging.call(
       kind,
       payload,

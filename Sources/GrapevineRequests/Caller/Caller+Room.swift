@@ -115,6 +115,10 @@ extension Caller.Entry {
     }
   }
 
+  private var envelopeSize: Int {
+    if case .shard = message.target { ShardRequest.envelopeSize(of: message.payload) } else { 0 }
+  }
+
   fileprivate func send(through engine: inout Engine, now: Instant) throws(MessageRefusal) -> Call?
   {
     switch message.target {
@@ -137,6 +141,7 @@ extension Caller.Entry {
           deadline: message.deadline,
           isNested: isExempt,
           context: message.context,
+          envelopeSize: envelopeSize,
           now: now
         )
       } catch {

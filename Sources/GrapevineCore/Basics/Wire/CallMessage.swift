@@ -26,29 +26,43 @@ package struct CallMessage: Sendable, Hashable {
   static var headerSize: Int { 13 }
   /// The maximum size of a trace context; a call travels without a larger one.
   package static var contextSizeLimit: Int { 1_024 }
+  /// The most bytes by which the library's own fields may take a payload over its limit.
+  static var excessLimit: Int { 66_000 }
+  /// Marks the kind of a message whose payload ends in its preamble, and of that preamble.
+  ///
+  /// A node without such messages drops both.
+  private static var longFlag: UInt8 { 0x80 }
+
+  private var excess: ArraySlice<UInt8> { payload.dropFirst(ClusterMessage.payloadSizeLimit) }
 
   var bytes: [UInt8] {
-    var bytes: [UInt8] = []
-    bytes.reserveCapacity(Self.headerSize + payload.count)
-    bytes.append(kind.rawValue)
-    bytes.appendFixed(call, size: 8)
-    bytes.appendFixed(UInt64(timeout), size: 4)
-    bytes += payload
-    return bytes
+    encoded(kind, timeout: timeout, payload.prefix(ClusterMessage.payloadSizeLimit))
   }
 
-  /// The message that precedes a call with a context, or no bytes.
+  /// The message that precedes one with a context or an excess, or no bytes.
   ///
   /// To a node without preambles, it is the response to a call that the node never made.
   var preamble: [UInt8] {
-    guard 1...Self.contextSizeLimit ~= context.count else { return [] }
-    return CallMessage(kind: .done, call: call, timeout: 1, payload: context).bytes
+    let context = context.count <= Self.contextSizeLimit ? context : []
+    guard !context.isEmpty || !excess.isEmpty else { return [] }
+    return encoded(.done, timeout: UInt32(1 + excess.count), excess + context)
+  }
+
+  private func encoded(_ kind: Kind, timeout: UInt32, _ content: ArraySlice<UInt8>) -> [UInt8] {
+    var bytes: [UInt8] = []
+    bytes.reserveCapacity(Self.headerSize + content.count)
+    bytes.append(kind.rawValue | (excess.isEmpty ? 0 : Self.longFlag))
+    bytes.appendFixed(call, size: 8)
+    bytes.appendFixed(UInt64(timeout), size: 4)
+    bytes += content
+    return bytes
   }
 
   static func isPreamble(_ message: [UInt8]) -> Bool {
-    guard message.count <= headerSize + contextSizeLimit, let head = try? readHeader(message.span)
-    else { return false }
-    return head.kind == .done && head.timeout == 1
+    guard let head = try? readHeader(message.span), head.kind == .done else { return false }
+    let excessSize = Int(head.timeout) - 1
+    return 0...excessLimit ~= excessSize
+      && 0...contextSizeLimit ~= message.count - headerSize - excessSize
   }
 
   /// Overwrites the timeout of the encoded call that begins at `index`.
@@ -68,17 +82,23 @@ package struct CallMessage: Sendable, Hashable {
     -> CallMessage
   {
     var call = try readHeader(message.span)
-    if !preamble.isEmpty, try readHeader(preamble.span).call == call.call {
-      call.context = Array(preamble[headerSize...])
-    }
+    let isLong = message[0] & longFlag != 0
     message.removeFirst(headerSize)
     call.payload = message
+    guard !preamble.isEmpty, case let head = try readHeader(preamble.span), head.call == call.call
+    else {
+      guard !isLong else { throw .malformed }
+      return call
+    }
+    let contextStart = headerSize + Int(head.timeout) - 1
+    if isLong { call.payload += preamble[headerSize..<contextStart] }
+    call.context = Array(preamble[contextStart...])
     return call
   }
 
   private static func readHeader(_ bytes: Span<UInt8>) throws(MalformedDatagram) -> CallMessage {
     var reader = WireReader(0..<bytes.count)
-    guard let kind = Kind(rawValue: try reader.byte(bytes)) else { throw .unknownKind }
+    guard let kind = Kind(rawValue: try reader.byte(bytes) & ~longFlag) else { throw .unknownKind }
     return try CallMessage(
       kind: kind,
       call: reader.fixed(bytes, size: 8),

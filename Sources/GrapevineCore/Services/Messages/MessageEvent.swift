@@ -46,9 +46,10 @@ package struct CallResponse: Sendable {
   package static var noListener: CallResponse { CallResponse(kind: .noListener) }
   package static var busy: CallResponse { CallResponse(kind: .busy, isOverload: true) }
 
-  package static func answer(_ payload: [UInt8]) -> CallResponse {
+  /// Creates an answer; the library's own `envelope` doesn't count toward the limit on its size.
+  package static func answer(_ payload: [UInt8], in envelope: [UInt8] = []) -> CallResponse {
     payload.count <= ClusterMessage.payloadSizeLimit
-      ? CallResponse(kind: .done, payload: payload)
+      ? CallResponse(kind: .done, payload: envelope.isEmpty ? payload : envelope + payload)
       : failure(MessageRefusal.tooLarge(size: payload.count))
   }
 

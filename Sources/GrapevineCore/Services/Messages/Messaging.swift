@@ -3,17 +3,17 @@
 /// All messages travel in channels, which deliver once and in order. Channels are independent of
 /// replicated state and of each other, so no channel blocks another.
 struct Messaging: Sendable {
-  private var outgoing = OutgoingChannels()
-  private var incoming = ChannelTable<IncomingChannel>()
-  private var dormant = DormantChannels()
-  private var calls = Calls()
-  private var courier = Courier()
+  var outgoing = OutgoingChannels()
+  var incoming = ChannelTable<IncomingChannel>()
+  var dormant = DormantChannels()
+  var calls = Calls()
+  var courier = Courier()
   /// When this node first learned of another member.
-  private var joinedAt = Instant.never
+  var joinedAt = Instant.never
   /// When memory was last reclaimed from the incoming channels.
-  private var reclaimedAt = Instant.zero
+  var reclaimedAt = Instant.zero
   /// The earliest time at which a full table of incoming channels closes its idle ones again.
-  private var nextClosingAt: Instant = .zero
+  var nextClosingAt: Instant = .zero
   /// Whether the driver is waiting for a ``MessageEvent/progress`` event.
   var isProgressAwaited = false
   private var progressAt = Instant.never
@@ -67,7 +67,7 @@ struct Messaging: Sendable {
     try require(incoming.size <= limits.receiveByteLimit + slack, "\(incoming.size) bytes received")
   }
 
-  private mutating func schedule() {
+  mutating func schedule() {
     nextDue = min(
       calls.dueAt,
       outgoing.table.nextDue,
@@ -79,7 +79,7 @@ struct Messaging: Sendable {
 
   /// Schedules a progress event if the driver is waiting; one event covers a whole batch of
   /// packets.
-  private mutating func recordProgress(at now: Instant) {
+  mutating func recordProgress(at now: Instant) {
     guard isProgressAwaited else { return }
     (isProgressAwaited, progressAt) = (false, max(now, outgoing.nextEvictionAt))
   }
@@ -100,7 +100,8 @@ extension Messaging {
     isJoining: Bool,
     _ node: inout LocalNode
   ) throws(MessageRefusal) {
-    try Self.check(payload, on: topic, &node)
+    try MessageRefusal.check(topic: topic, payloadSize: payload.count)
+    try Self.checkActive(node)
     try send(payload, on: topic, to: [.everyone], &node)
     if isJoining, let id = outgoing.broadcastChannelID(on: topic) {
       outgoing.table.update(id) { $0.setJoining(true, &node) }
@@ -137,7 +138,7 @@ extension Messaging {
     _ node: inout LocalNode
   ) throws(MessageRefusal) -> (id: CallID, members: [MemberID]) {
     defer { schedule() }
-    try Self.check(payload, on: topic, &node)
+    try Self.checkActive(node)
     var keys: [MemberKey] = []
     for name in names {
       guard let key = node.members.key(named: name) else { throw .unknownMember(name) }
@@ -241,155 +242,12 @@ extension Messaging {
     }
   }
 
-  private static func check(
-    _ payload: [UInt8],
-    on topic: String,
-    _ node: inout LocalNode
-  ) throws(MessageRefusal) {
-    try MessageRefusal.check(topic: topic, payloadSize: payload.count)
+  private static func checkActive(_ node: borrowing LocalNode) throws(MessageRefusal) {
     do {
       try node.checkWritable()
     } catch {
       throw .inactive(error)
     }
-  }
-}
-
-// MARK: Receiving
-
-extension Messaging {
-  /// Forwards a push that carries a channel record, and handles the record if it is for this node.
-  @inline(never)
-  mutating func handlePush(
-    _ head: PushHeader,
-    _ bytes: Span<UInt8>,
-    _ start: WireReader,
-    from peer: MemberKey,
-    _ node: inout LocalNode
-  ) throws(MalformedDatagram) {
-    let section = try ChannelSection.read(bytes, start)
-    guard node.members.contains(peer) else { return node.metrics.drops[.misdirected] += 1 }
-    courier.forward(head, bytes, start, &node)
-    guard head.arc.contains(node.key) else { return }
-    let route: Courier.Route = peer == section.origin ? .direct : .relay(peer)
-    handle(section.record, from: Courier.Peer(key: section.origin, route: route), &node)
-  }
-
-  mutating func handle(_ record: ChannelRecord, from peer: Courier.Peer, _ node: inout LocalNode) {
-    guard node.members.contains(peer.key), peer.key != node.key else {
-      return node.metrics.drops[.misdirected] += 1
-    }
-    defer { schedule() }
-    let id = record.channel
-    if outgoing.table.update(id, { $0.handle(record, from: peer, &courier, &node) }) != nil {
-      return recordProgress(at: node.clock)
-    }
-    if !incoming.contains(id), let header = record.header {
-      guard makeRoomForChannel(node) else { return node.metrics.drops[.limit] += 1 }
-      incoming.insert(IncomingChannel(header, at: dormant.remove(id)), as: id)
-    }
-    let hasCapacity = reclaimMemory(&node)
-    var output = IncomingChannel.Output()
-    let header = incoming.update(id) {
-      output = $0.handle(
-        record,
-        from: peer,
-        joinedAt: joinedAt,
-        hasCapacity: hasCapacity,
-        &courier,
-        &node
-      )
-      return $0.channel.header
-    }
-    if let header { deliver(&output, of: header, &node) }
-  }
-
-  /// Closes the oldest idle channels if the table is full, and returns whether it has room.
-  private mutating func makeRoomForChannel(_ node: LocalNode) -> Bool {
-    let limit = node.configuration.messages.channelLimit
-    guard incoming.count >= limit, node.clock >= nextClosingAt else {
-      return incoming.count < limit
-    }
-    nextClosingAt = node.clock + .milliseconds(100)
-    var count = (limit + 3) / 4
-    incoming.sweep { channel in
-      guard count > 0, channel.isIdle else { return true }
-      count -= 1
-      channel.close(into: &dormant, node)
-      return false
-    }
-    return incoming.count < limit
-  }
-
-  private mutating func reclaimMemory(_ node: inout LocalNode) -> Bool {
-    let limit = node.configuration.messages.receiveByteLimit
-    if incoming.size >= limit, node.clock.since(reclaimedAt) >= .milliseconds(10) {
-      reclaimedAt = node.clock
-      for id in incoming.ids { incoming.update(id) { $0.dropOptionalData() } }
-    }
-    return incoming.size < limit
-  }
-
-  private mutating func deliver(
-    _ output: inout IncomingChannel.Output,
-    of header: ChannelHeader,
-    _ node: inout LocalNode
-  ) {
-    // Report only missed broadcasts. A missed call is reported by its caller.
-    if header.isBroadcast, output.missed > 0 {
-      // Clamp the count, so that values from peers can't overflow the sum.
-      let count = Int(min(output.missed, 1 << 30))
-      courier.metrics.broadcastsMissed = min(courier.metrics.broadcastsMissed + count, 1 << 62)
-      node.emit(.message(.missed(count, topic: header.topic, sender: header.sender)))
-    }
-    for index in output.messages.indices {
-      let (bytes, preamble, time) = exchange(&output.messages[index], with: ([], [], .zero))
-      guard !header.isBroadcast else {
-        deliver(ClusterMessage(sender: header.sender, topic: header.topic, payload: bytes), &node)
-        continue
-      }
-      do {
-        let call = try CallMessage.read(consume bytes, after: preamble)
-        deliver(call, on: header.topic, from: header.sender, at: time, &node)
-      } catch {
-        node.metrics.drops[error.reason] += 1
-      }
-    }
-  }
-
-  private mutating func deliver(_ broadcast: ClusterMessage, _ node: inout LocalNode) {
-    courier.metrics.broadcastsIn += 1
-    node.emit(.message(.broadcast(broadcast)))
-  }
-
-  private mutating func deliver(
-    _ call: CallMessage,
-    on topic: String,
-    from sender: MemberID,
-    at arrival: Instant,
-    _ node: inout LocalNode
-  ) {
-    let message = ClusterMessage(sender: sender, topic: topic, payload: call.payload)
-    switch call.kind {
-    case .send, .ask:
-      courier.metrics.callsIn += 1
-      let incoming = IncomingCall(
-        id: call.call,
-        message: message,
-        isQuestion: call.kind == .ask,
-        receivedAt: node.clock,
-        deadline: arrival + .milliseconds(call.timeout),
-        context: call.context
-      )
-      if node.clock < incoming.deadline { node.emit(.message(.call(incoming))) }
-      return
-    case .done: calls.handleResponse(message, refusal: nil, to: call.call, &node)
-    case .noListener: calls.handleResponse(message, refusal: .noListener, to: call.call, &node)
-    case .busy: calls.handleResponse(message, refusal: .busy, to: call.call, &node)
-    case .handlerFailed:
-      calls.handleResponse(message, refusal: .handlerFailed, to: call.call, &node)
-    }
-    recordProgress(at: node.clock)
   }
 }
 

@@ -158,6 +158,24 @@ import Testing
     }
   }
 
+  @Test func `A request and its answer may have a whole MiB, whatever the key`() async throws {
+    let echo = ClusterQuestion<[UInt8], [UInt8]>("echo").sharded(into: 1)
+    let request = (0..<ClusterMessage.payloadSizeLimit).map { UInt8($0 % 251) }
+    try await withTestCluster(size: 2, configure: tolerateStalls) { cluster in
+      let (holder, caller) = (cluster.nodes[0], cluster.nodes[1])
+      let server = Task { try await holder.serve(echo, load: { _ in }, answer: { $2 }) }
+      defer { server.cancel() }
+      for key in ["", String(repeating: "k", count: 65_535)] {
+        let answer = try await caller.ask(echo, request, key: key, timeout: testTimeout)
+        #expect(answer == request)
+      }
+      let error = await #expect(throws: NodeError.self) {
+        try await caller.ask(echo, request + [0], key: "k", timeout: testTimeout)
+      }
+      #expect(error?.reason == "the payload has 1048577 bytes: at most 1048576 are allowed")
+    }
+  }
+
   @Test func `A request that may have been handled is reported, and not repeated`() async throws {
     defer { latch.open() }
     try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
