@@ -78,9 +78,7 @@ extension Simulation {
       else { return nil }
       departure = sent
     }
-    let link = Link(source: node, target: target)
-    let ownRate = rules.isEmpty ? nil : rules[link]?.bandwidth
-    if let rate = ownRate ?? conditions.linkBandwidth {
+    if let (link, rate) = bottleneck(from: node, to: target) {
       guard
         let sent = linkQueues[link, default: LinkQueue()]
           .send(size, at: departure, rate: rate, queueLimit: limit)

@@ -143,10 +143,10 @@ extension Simulation {
 
   /// Returns the queues that a chunk passes, with their rates.
   private func queues(from sender: Int, to receiver: Int) -> [(queue: LinkQueue?, rate: UInt64?)] {
-    let link = Link(source: sender, target: receiver)
+    let bottleneck = bottleneck(from: sender, to: receiver)
     return [
       (nodes[sender].uplink, nodes[sender].bandwidth ?? conditions.nodeBandwidth),
-      (linkQueues[link], rules[link]?.bandwidth ?? conditions.linkBandwidth),
+      (bottleneck.flatMap { linkQueues[$0.link] }, bottleneck?.rate),
       (nodes[receiver].downlink, nodes[receiver].bandwidth ?? conditions.nodeBandwidth),
     ]
   }

@@ -4,10 +4,13 @@
 package struct Regions: Sendable, Hashable {
   package let count: Int
   package let latency: Latency
+  /// The bytes a second that all nodes of one region share toward another; nil for no limit.
+  package let bandwidth: UInt64?
 
-  package init(count: Int, latency: Latency) {
+  package init(count: Int, latency: Latency, bandwidth: UInt64? = nil) {
     self.count = count
     self.latency = latency
+    self.bandwidth = bandwidth
   }
 
   /// Returns the zone of a node, if the nodes belong in turn to `count` zones; nil for 0 zones.
@@ -26,6 +29,17 @@ extension Simulation {
   @inline(__always)
   func latency(from source: Int, to target: Int) -> Latency {
     (crosses(from: source, to: target) ? regions?.latency : nil) ?? conditions.latency
+  }
+
+  /// Returns the link in whose queue bytes wait, and its rate; nil if it has no limit.
+  @inline(__always)
+  func bottleneck(from source: Int, to target: Int) -> (link: Link, rate: UInt64)? {
+    if let regions, let rate = regions.bandwidth, crosses(from: source, to: target) {
+      return (Link(source: source % regions.count, target: target % regions.count), rate)
+    }
+    let link = Link(source: source, target: target)
+    return ((rules.isEmpty ? nil : rules[link]?.bandwidth) ?? conditions.linkBandwidth)
+      .map { (link, $0) }
   }
 
   /// Counts bytes if they leave their region.

@@ -89,6 +89,65 @@ import Testing
     #expect(deliveryCount == 7 * 30)
   }
 
+  /// Broadcasts 1,000 bytes from the first of two zones, which a link of 1 Mbit/s connects.
+  ///
+  /// - Returns: The longest delay in the sender's zone, and the fewest deliveries in the other one.
+  private func broadcastOverThinLink(
+    zoneSize: Int,
+    every pause: Duration,
+    count: Int,
+    cutAt: Int? = nil
+  ) throws -> (nearDelay: Duration, farCount: Int) {
+    let simulation = Simulation(seed: UInt64(zoneSize), checking: .limits)
+    for node in 0..<2 * zoneSize {
+      var configuration = GossipConfiguration()
+      configuration.zone = Regions.zone(of: node, among: 2)
+      simulation.add(name: "\(node)", configuration: configuration)
+      if node > 0 { simulation.join(node, to: 0) }
+    }
+    try simulation.run(for: .seconds(5))
+    simulation.regions = Regions(count: 2, latency: .fixed(.milliseconds(10)), bandwidth: 125_000)
+    simulation.conditions.lineQueueLimit = 70_000
+    let far = simulation.nodeIndices.filter { $0 % 2 == 1 }
+    var (counts, nearDelay) = (simulation.nodeIndices.map { _ in 0 }, Duration.zero)
+    let start = simulation.now
+    simulation.eventHandler = { observed in
+      guard case .message(.broadcast) = observed.event else { return }
+      let delay = Duration(observed.time.since(start)) - pause * counts[observed.node]
+      if observed.node % 2 == 0 { nearDelay = max(nearDelay, delay) }
+      counts[observed.node] += 1
+    }
+    for index in 0..<count {
+      if index == cutAt {
+        let cut = simulation.isolate(far)
+        simulation.schedule(at: simulation.now + .milliseconds(1_500)) { $0.heal(cut) }
+      }
+      try simulation.mutate(0) {
+        try $0.broadcast(Array(repeating: 0, count: 1_000), on: "t", now: $1)
+      }
+      try simulation.run(for: pause)
+    }
+    try simulation.run(for: .seconds(1))
+    return (nearDelay, far.map { counts[$0] }.min() ?? 0)
+  }
+
+  @Test(.slow, arguments: [3, 6, 12])
+  func `a zone behind a thin link catches up after a short cut`(size: Int) throws {
+    let result = try broadcastOverThinLink(
+      zoneSize: size,
+      every: .milliseconds(20),
+      count: 1_000,
+      cutAt: 100
+    )
+    #expect(result.farCount == 1_000 && result.nearDelay < .milliseconds(500))
+  }
+
+  @Test(.slow, arguments: [6, 12, 24])
+  func `a zone behind a full link delays no other zone, and uses that link well`(size: Int) throws {
+    let result = try broadcastOverThinLink(zoneSize: size, every: .milliseconds(5), count: 2_000)
+    #expect(result.nearDelay < .milliseconds(500) && result.farCount > 600)
+  }
+
   @Test(arguments: [6, 12], [8, 3_000])
   func `no single member is needed for a change`(size: Int, valueSize: Int) throws {
     let simulation = try formed(size: size)

@@ -8,6 +8,10 @@ struct Connections: Sendable {
   var observers: [MemberKey] = []
   /// A member that gets a heartbeat in the next round, because the usual peers may not suffice.
   var extraPeer: MemberKey?
+  /// The relay that last reached a probed member; in a network with a hub, it reaches them all.
+  var lastRelay: MemberKey?
+  /// Until when this node counts as a relay, which some peers may need for all their updates.
+  var relaysUntil: Instant = .zero
   /// How long packets have recently waited inside this process, for a dial or for a thread.
   private(set) var delay: TimeAmount = .zero
 

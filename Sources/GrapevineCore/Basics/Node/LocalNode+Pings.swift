@@ -69,6 +69,9 @@ extension LocalNode {
     }
   }
 
+  /// The relay that last reached a probed member, if it is live.
+  var provenRelays: [MemberKey] { [connections.lastRelay].compactMap { $0 }.filter(members.isLive) }
+
   /// Asks a relay to ping `target` on behalf of this node.
   mutating func requestPing(of target: MemberKey, via slot: Int, _ sequence: SequenceNumber) {
     metrics.relaysOut += 1

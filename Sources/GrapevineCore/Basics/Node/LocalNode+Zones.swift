@@ -20,6 +20,9 @@ extension LocalNode {
     usesZones ? members.zones?.circles.filter { !$0.isZoneless } ?? [] : []
   }
 
+  /// The named zones other than this node's.
+  var farZones: [Circle] { namedZones.filter { $0.zone != configuration.zone } }
+
   /// The numbers of zones with and without a name; one named zone unless this node ``usesZones``.
   package var zoneCounts: (named: Int, unnamed: Int) {
     guard usesZones, let circles = members.zones?.circles else { return (1, 0) }

@@ -10,6 +10,7 @@ extension Audience {
       after: PushHeader(hops: 0, arc: Arc(excluding: node.key)),
       avoiding: avoided
     )
+    .filter { excludedZones.isEmpty || !excludedZones.contains(node.members.state($0.slot).zone) }
     .flatMap { split($0, leaves: withLeaves ? leaves : [], avoiding: avoided, &node) }
   }
 

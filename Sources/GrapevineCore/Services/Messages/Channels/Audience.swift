@@ -4,6 +4,8 @@ struct Audience {
   private(set) var indices: [Int] = []
   /// The lagging members, which the push trees leave out.
   private(set) var excluded: [MemberKey] = []
+  /// The zones in which all members lag, which the push trees leave out too.
+  private(set) var excludedZones: [String?] = []
   /// The members that are starting to fall behind; each gets a direct copy and forwards nothing.
   private(set) var leaves: [MemberKey] = []
   /// The lowest offset that the recipients in `indices` have acknowledged.
@@ -18,6 +20,7 @@ struct Audience {
   init(
     of recipients: inout [Recipient],
     in zones: [Circle],
+    own: String?,
     sent: UInt64,
     window: UInt64,
     pollInterval: TimeAmount,
@@ -34,11 +37,12 @@ struct Audience {
       if positions.contains(where: { $0 + window / 2 < sent }) { positions.sort() }
       return positions.isEmpty ? 0 : positions[positions.count * 3 / 4]
     }
-    // A distant zone trails as a whole. Repairs would send each of its members a copy.
+    // A distant zone trails as a whole, although it keeps up.
     let leadingOffset = zones.reduce(lead(of: awaited)) { offset, zone in
       let members = awaited.filter { zone.contains(recipients[$0].key) }
       return Self.isSlow(members, in: recipients, at: now) ? offset : min(offset, lead(of: members))
     }
+    var late: [Int] = []
     for index in live {
       let recipient = recipients[index]
       let isBehind = recipient.position + window / 2 < leadingOffset
@@ -55,31 +59,47 @@ struct Audience {
       } else {
         recipients[index].lag.update(isBehind: isBehind, sent: sent, grace: grace, at: now)
       }
-      classify(recipients[index], isLate: isBehind || isSlow, at: now)
+      if isBehind || isSlow || recipients[index].lag.isLagging(at: now) { late.append(index) }
     }
+    if !late.isEmpty { classify(late, in: recipients, zones.filter { $0.zone != own }, at: now) }
     indices = awaited.filter { !recipients[$0].lag.isLagging(at: now) }
     acknowledged =
       indices.map { recipients[$0].position }.min() ?? (awaited.isEmpty ? sent : leadingOffset)
   }
 
-  /// Returns whether all but one member of a small zone are later than its distance explains.
-  ///
-  /// As leaves, they get a copy each anyway.
+  /// Returns whether most members of a zone lag, or are later than its distance explains.
   private static func isSlow(_ zone: [Int], in recipients: [Recipient], at now: Instant) -> Bool {
-    guard zone.count <= limits.leaves else { return false }
     let distance = zone.reduce(.max) { min($0, recipients[$1].roundTrip.shortest) }
     let punctualCount = zone.count {
-      let wait = max(recipients[$0].roundTrip.latest, recipients[$0].stallDuration(at: now))
-      return (wait - RoundTrip.noise).half <= distance
+      !recipients[$0].lag.isLagging(at: now)
+        && (recipients[$0].answerTime(at: now) - RoundTrip.noise).half <= distance
     }
-    return punctualCount <= 1
+    return punctualCount <= max(1, zone.count / 4)
   }
 
-  private mutating func classify(_ recipient: Recipient, isLate: Bool, at now: Instant) {
-    if recipient.lag.isLagging(at: now), recipient.offset != nil {
-      if excluded.count < Self.limits.excluded { excluded.append(recipient.key) }
-    } else if isLate, leaves.count < Self.limits.leaves {
-      leaves.append(recipient.key)
+  /// Decides how the trees treat the late recipients.
+  private mutating func classify(
+    _ late: [Int],
+    in recipients: [Recipient],
+    _ farZones: [Circle],
+    at now: Instant
+  ) {
+    var late = late
+    // A zone that is late as a whole probably shares a link, so it gets one copy or none.
+    for zone in farZones {
+      let members = late.filter { zone.contains(recipients[$0].key) }
+      guard members.count > 1, members.count == zone.members?.count else { continue }
+      late.removeAll { zone.contains(recipients[$0].key) }
+      if members.allSatisfy({ recipients[$0].lag.isLagging(at: now) }) {
+        excludedZones.append(zone.zone)
+      }
+    }
+    for recipient in late.lazy.map({ recipients[$0] }) {
+      if recipient.lag.isLagging(at: now), recipient.offset != nil {
+        if excluded.count < Self.limits.excluded { excluded.append(recipient.key) }
+      } else if leaves.count < Self.limits.leaves {
+        leaves.append(recipient.key)
+      }
     }
   }
 }

@@ -106,6 +106,13 @@ extension Courier {
     originate(record, along: [branch], to: .member(peer.key), &node)
   }
 
+  /// Sends a record to a member, which forwards it to the rest of its zone.
+  mutating func send(_ record: ChannelRecord, toZoneOf key: MemberKey, _ node: inout LocalNode) {
+    guard let slot = node.members.slot(of: key) else { return }
+    let branch = Trees.Branch(slot: slot, arc: Arc(excluding: node.key), isLocal: true)
+    originate(record, along: [branch], to: .member(key), &node)
+  }
+
   /// Polls a member directly and over the last working route.
   ///
   /// If the member stays silent, the poll also goes through relays, and later over a stream.
@@ -128,7 +135,8 @@ extension Courier {
       let relays =
         isStalled
         ? (0..<count).compactMap { _ in node.anyLiveMember() } : node.randomLiveMembers(count)
-      routes += relays.map(node.members.key(inSlot:)).filter { $0 != key }.map { .relay($0) }
+      let keys = relays.map(node.members.key(inSlot:)) + node.provenRelays
+      routes += keys.filter { $0 != key }.map { .relay($0) }
     }
     if silentRounds >= 4, paths[key].silenceDuration(at: node.clock) >= 15 * paths.pollInterval {
       openStream(to: key, &node)

@@ -5,6 +5,8 @@
 struct Lag: Sendable {
   /// Whether the recipient's last reply was delayed by a queue that other members don't share.
   var isCongested = false
+  /// The member whose repairs also serve this recipient; see ``ZoneLeads``.
+  var lead: MemberKey?
   /// When the recipient fell behind, and the channel's send offset at that time.
   private var behindSince: (time: Instant, sent: UInt64)?
   private var laggingUntil = Instant.zero

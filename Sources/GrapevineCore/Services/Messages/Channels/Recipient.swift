@@ -25,7 +25,7 @@ struct Recipient: Sendable {
   /// The time and the end offset of the last repair.
   ///
   /// Replies to earlier polls can't show whether the repair arrived.
-  private var lastRepair = (time: Instant.zero, end: UInt64(0))
+  var lastRepair = (time: Instant.zero, end: UInt64(0))
   /// The missing ranges from the member's last receipt, kept until the path has room for a repair.
   private var gaps: [Range<UInt64>] = []
   /// The number of repairs since the member last made progress.
@@ -42,6 +42,8 @@ struct Recipient: Sendable {
   /// The acknowledged offset, or the offset at which the member was added if it hasn't replied yet.
   var position: UInt64 { offset ?? firstOffset }
 
+  var isLead: Bool { lag.lead == key }
+
   func lacks(_ end: UInt64) -> Bool { isLive && offset ?? 0 < end }
 
   /// Returns how long the member has been polled without making progress.
@@ -49,6 +51,9 @@ struct Recipient: Sendable {
   func isStalled(pollInterval: TimeAmount, at now: Instant) -> Bool {
     stallDuration(at: now) >= 10 * pollInterval
   }
+
+  /// Returns how long the member's last answer took, or how long the next one has been due.
+  func answerTime(at now: Instant) -> TimeAmount { max(roundTrip.latest, stallDuration(at: now)) }
 
   mutating func setLive(_ isLive: Bool) {
     if isLive, !self.isLive { recordProgress() }
@@ -161,12 +166,18 @@ extension Recipient {
     gaps = gaps.map { $0.clamped(to: retained) }.filter { !$0.isEmpty }
     guard !gaps.isEmpty else { return false }
     let (peer, size) = repairRoute(avoidsStream: avoidsStream, &courier, &node)
+    let isShared = isLead && peer.route == .direct
+    let limit = isShared ? 2 * node.configuration.messages.window / size : node.configuration.burst
     var (remaining, count) = (gaps[...], 0)
-    while count < node.configuration.burst, let gap = remaining.first,
+    while count < limit, let gap = remaining.first,
       courier.admit(channel.header.id, to: peer, &node)
     {
       let (segment, end) = channel.segment(of: gap, size: size, now: node.clock)
-      courier.send(segment, to: peer, &node)
+      if isShared {
+        courier.send(segment, toZoneOf: key, &node)
+      } else {
+        courier.send(segment, to: peer, &node)
+      }
       courier.metrics.bytesResent += Int(end - gap.lowerBound)
       (lastRepair.end, count) = (end, count + 1)
       if end < gap.upperBound {
@@ -197,7 +208,8 @@ extension Recipient {
     let isStuck = repairCount >= 4
     let isLarge = gaps.reduce(0) { $0 + $1.count } > node.configuration.messages.window
     var peer = courier.peer(key)
-    if isStuck ? repairCount % 2 == 0 : isLarge && !avoidsStream {
+    // A member forwards nothing that a stream has brought.
+    if isStuck ? repairCount % 2 == 0 : isLarge && !avoidsStream && !isLead {
       courier.openStream(to: key, &node)
       if Courier.hasStream(to: key, &node) { peer.route = .stream }
     }

@@ -22,6 +22,7 @@ struct Transmitter: Sendable {
   /// The poll interval that ``Paths`` reported at the last round of polls.
   private var pollInterval: TimeAmount
   private var isLinkFull = false
+  private var leads: ZoneLeads = ZoneLeads()
   /// The index of the next recipient to poll, when there are too many for one round.
   private var cursor = 0
   /// The member table's change count when the recipients were chosen.
@@ -67,6 +68,7 @@ struct Transmitter: Sendable {
     return Audience(
       of: &recipients,
       in: node.namedZones,
+      own: node.configuration.zone,
       sent: sent,
       window: window,
       pollInterval: pollInterval,
@@ -100,6 +102,7 @@ struct Transmitter: Sendable {
     guard node.clock >= dueAt else { return }
     (expected, nextExpected, pollInterval) = (nextExpected, sent, courier.paths.pollInterval)
     isLinkFull = courier.paths.isLinkFull(at: node.clock)
+    if channel.header.isBroadcast { leads.update(&recipients, node) }
     var next: Instant = expected < sent ? .zero : .never
     var count = 0
     let start = cursor
@@ -161,11 +164,20 @@ struct Transmitter: Sendable {
       courier.paths.handleReply(to: clock, from: peer, isLagging: isLagging, &node)
       recipients[index].lag.isCongested = courier.paths.hasOwnQueue(peer.key, at: node.clock)
       recipients[index].roundTrip = courier.paths[peer.key].delay.times
-      let overdue = isLagging ? gaps : channel.overdue(gaps, at: clock, courier.paths)
+      let overdue =
+        isLagging ? unshared(gaps, of: index) : channel.overdue(gaps, at: clock, courier.paths)
       recipients[index].recordGaps(overdue, of: channel, &courier.paths, at: node.clock)
       repair(index, channel, &courier, &node)
     case .receipt, .segment, .poll, .start: break
     }
+  }
+
+  /// Returns the parts of a recipient's gaps that no repair for its zone's lead will fill.
+  private func unshared(_ gaps: [Range<UInt64>], of index: Int) -> [Range<UInt64>] {
+    guard let lead = recipients[index].lag.lead.flatMap(self.index(of:)), lead != index else {
+      return gaps
+    }
+    return gaps.map { $0.clamped(to: 0..<recipients[lead].position) }.filter { !$0.isEmpty }
   }
 
   /// Polls a member immediately; the reply will show that all earlier bytes have left the network.
