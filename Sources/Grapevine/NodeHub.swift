@@ -148,7 +148,7 @@ extension NodeHub: NodeRuntimeDelegate {
       case .detail(.leaseRenewed): state.callbacks.append(leaseWaiters.wake)
       case .peerChanged, .moved: peerPublisher.recordChange()
       case .answersByStreamOnly, .wasPaused, .stateRefused, .addressShared, .heardButNotReached,
-        .damped, .detail, .message, .joinFinished:
+        .mute, .detail, .message, .joinFinished:
         break
       }
     }

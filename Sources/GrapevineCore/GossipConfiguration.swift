@@ -60,7 +60,7 @@ public struct GossipConfiguration: Sendable, Hashable {
 
   /// The maximum number of open outbound streams, 1 to 65,536; further streams wait.
   ///
-  /// Liveness connections and the checks for exits and flap damping have limits of their own.
+  /// Liveness connections and the checks for exits and for a mute node have limits of their own.
   public var outboundStreamLimit = 8
 
   /// The time that a name's holder gets to prove that it is alive, 10 ms to 10 min.

@@ -87,7 +87,7 @@ extension Simulation {
       .stateRefused, .replicationUnheard,
       .answersByStreamOnly, .wasPaused, .peerChanged, .lockGranted, .lockLost, .lockQueued, .detail,
       .moved,
-      .addressShared, .heardButNotReached, .damped:
+      .addressShared, .heardButNotReached, .mute:
       break
     }
     if nodes[node].events.count >= eventLogLimit {

@@ -86,7 +86,7 @@ def inject_faults():
         assert epochs() == before, "the outsider has cost the workers locks"
     for fault in [deaf, mute, cut_off]:
         suffers(fault, 4)
-        # A worker that was damped gets its keys back some seconds after the heal.
+        # A worker that was mute gets its keys back some seconds after the heal.
         recovers("afterwards", within=1, watch=5)
     processes[3].send_signal(signal.SIGSTOP)
     time.sleep(4)

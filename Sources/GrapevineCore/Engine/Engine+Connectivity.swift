@@ -27,9 +27,9 @@ extension Engine {
     _ = try? setReserved(ReservedKeys.visitor, [], now: now)
   }
 
-  /// Whether a node with `stopsInMinority` hears fewer than half of the members, or they it.
+  /// Whether a node with `stopsInMinority` hears fewer than half of the members, or none hears it.
   private var hasStopped: Bool {
-    node.configuration.stopsInMinority && (minority.isInMinority || detector.damping.isActive)
+    node.configuration.stopsInMinority && (minority.isInMinority || detector.muteCheck.isMute)
   }
 
   var isolation: Isolation? {

@@ -7,8 +7,8 @@ extension Engine {
   /// Runs the failure detector's timers, and acts on its findings.
   mutating func detectFailures() {
     if node.clock >= detector.rings.dueAt { detector.updateRings(&node) }
-    pushRefutation(detector.checkReachability(&node))
-    if detector.damping.isActive != locks.isDamped { locks.toggleDamping(&node) }
+    detector.muteCheck.advance(&node)
+    if detector.muteCheck.isMute != locks.isMute { locks.toggleMute(&node) }
     var pass = detector.beginPass(trustingObservers: !locks.isInUse)
     while let finding = detector.next(&pass, &node) {
       messaging.membersDidChange(at: node.clock)
@@ -92,7 +92,7 @@ extension Engine {
     guard !node.isSuperseded else { return }
     // Refuting may have raised the generation, in which case the pinged instance no longer exists.
     guard ping.target == node.key else { return }
-    let claim = (ping.section?.claim).map { detector.ownStatus(inReplyTo: $0, node) }
+    let claim = ping.section?.claim == nil ? nil : node.members[node.slot].claim(now: node.clock)
     node.acknowledge(ping.sequence, node.key, to: source, claim: claim)
   }
 
@@ -104,10 +104,11 @@ extension Engine {
     at source: Endpoint
   ) {
     node.metrics.acksIn += 1
+    detector.muteCheck.end(&node)
     let owner = node.acks.owner(of: ack.sequence)
     let isDirect = peer == ack.target
     if isDirect, let section = ack.section {
-      // The ack to a challenge can carry the member's own confirmation of its down status.
+      // A node of `d27e98da` that few members reach confirms its down status in this ack.
       let answersChallenge =
         owner == .challenge && detector.challenges.expects(ack.sequence, from: peer)
       if apply(section, bytes, via: answersChallenge ? .challenge : .push, from: peer).isBehind {
@@ -128,8 +129,6 @@ extension Engine {
     case .leave where isDirect: handleLeaveAck(from: peer)
     case .relay where isDirect: inquiries.forwardAck(ack, &node)
     case .roundTrips where isDirect: queries.roundTrips.handleAck(ack, &node)
-    case .damping where isDirect && detector.damping.check?.sequence == ack.sequence:
-      pushRefutation(detector.recordAnswer(from: peer, &node))
     default: break
     }
   }

@@ -19,8 +19,8 @@ extension Engine {
   /// Whether the node has given up its name, and no longer sends or handles anything.
   package var isSuperseded: Bool { node.isSuperseded }
 
-  /// Whether the node has stopped refuting; see ``FlapDamping``.
-  package var isDamped: Bool { detector.damping.isActive }
+  /// Whether no member hears this node; see ``MuteCheck``.
+  package var isMute: Bool { detector.muteCheck.isMute }
 
   /// The number of observed members; each member's timer may cause this node to send a packet.
   package var observedCount: Int { detector.observations.count }
@@ -66,7 +66,7 @@ extension Engine {
     for session in node.streams { earliest = min(earliest, session.deadline) }
     for join in joins.pending where join.isSuspended { earliest = min(earliest, join.deadline) }
     guard !node.isSuperseded else { return earliest }
-    earliest = min(earliest, heartbeats.nextDue, detector.rings.dueAt, detector.damping.dueAt)
+    earliest = min(earliest, heartbeats.nextDue, detector.rings.dueAt, detector.muteCheck.dueAt)
     earliest = min(
       earliest,
       statuses.pending.dueAt,

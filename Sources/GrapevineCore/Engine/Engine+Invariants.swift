@@ -130,8 +130,8 @@ extension Engine: SelfVerifying {
     )
     let checkCount = node.streams.count { $0.owner == .exitCheck }
     try require(checkCount <= detector.exits.count, "\(checkCount) streams check exits")
-    let askedCount = node.streams.count { $0.owner == .damping }
-    try require(askedCount <= configuration.verificationLimit, "\(askedCount) streams for damping")
+    let askedCount = node.streams.count { $0.owner == .muteCheck }
+    try require(askedCount <= configuration.verificationLimit, "\(askedCount) streams for answers")
     let attemptCount = node.streams.count { $0.owner == .liveness }
     try require(attemptCount <= Liveness.limit, "\(attemptCount) liveness connections are opened")
     try node.streams.verifyMemory()

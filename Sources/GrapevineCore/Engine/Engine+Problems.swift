@@ -156,7 +156,7 @@ extension Engine {
     }
     return switch event {
     case .superseded: true
-    case .damped: detector.damping.isActive
+    case .mute: detector.muteCheck.isMute
     case .answersByStreamOnly(let id):
       detector.observations.contains { $0.key == MemberKey(id) && $0.pings.showsOnlyStreams }
     case .addressShared(let id, _):

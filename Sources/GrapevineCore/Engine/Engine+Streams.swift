@@ -133,7 +133,8 @@ extension Engine {
         names.handleStreamResult(on: id, .failure(failure), isConnected: isConnected, &node)
       )
     case .download: replication.handleFailedDownload(from: session.peer, &node)
-    case .peer, .antiEntropy, .inquiries, .courier, .probe, .damping, .reachability, .announcement:
+    case .peer, .antiEntropy, .inquiries, .courier, .probe, .muteCheck, .reachability,
+      .announcement:
       break
     }
     if failure == .busy, session.purpose == .sync, let peer = session.peer {
@@ -145,7 +146,7 @@ extension Engine {
   mutating func finishPing(_ session: StreamSession, by peer: MemberID, isSelf: Bool) {
     let key = MemberKey(peer)
     node.streams.close(session.id, .finish)
-    pushRefutation(detector.recordAnswer(from: key, &node))
+    if !isSelf { detector.muteCheck.end(&node) }
     // The address is another address of this node, so it is useless as a seed.
     if isSelf { heartbeats.removeSeeds { $0 == session.endpoint } }
     switch session.owner {

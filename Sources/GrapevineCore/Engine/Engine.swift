@@ -167,8 +167,7 @@ extension Engine {
     if node.phase == .active { injectFaults() }
     let observers = detector.currentObservers(&node)
     let network = networkHealth
-    // A damped node doesn't refute, so only its heartbeats show other members that it is alive.
-    let widensFanout = statuses.isFlooded(network, node) || detector.damping.isActive
+    let widensFanout = statuses.isFlooded(network, node)
     heartbeats.sendScheduled(to: observers, network, widensFanout: widensFanout, &node)
     if let silent = detector.runSample(inRound: heartbeats.roundCount, &node) {
       replication.syncWithoutPackets(with: silent, &node)

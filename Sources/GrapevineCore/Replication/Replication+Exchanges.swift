@@ -25,6 +25,7 @@ extension Replication {
     }
     // Each member of the zone would fetch the same changes, so most compare with a near one.
     if !isUrgent, !isPaced, heartbeat.memberCount == node.members.count,
+      node.clock >= node.connections.relaysUntil,
       node.isFar(peer), node.random.index(node.nearPeers.count + 1) >= Self.farExchangeCount,
       let slot = node.randomNearMember()
     {

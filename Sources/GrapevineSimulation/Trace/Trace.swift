@@ -128,8 +128,7 @@ extension Trace {
     case .addressShared(let id, let address): ("address", "\(id) also has \(address)")
     case .heardButNotReached(let id, let address, let source):
       ("address", "\(id) sends from \(source) but does not answer at \(address)")
-    case .damped(let isActive):
-      ("damping", isActive ? "few members answer: stays down" : "most members answer: comes back")
+    case .mute(let isMute): ("mute", isMute ? "no member answers" : "a member answers again")
     case .stateRefused(let id, let limit): ("limit", "refuses state of \(id): \(limit)")
     }
   }

@@ -66,6 +66,19 @@ import Testing
     #expect(counts == [3] && simulation.member(named: "new", at: 0)?.hasLeft == true)
   }
 
+  @Test func `a call to join succeeds without TCP`() throws {
+    let simulation = try formed()
+    simulation.add(name: "new", configuration: GossipConfiguration())
+    for path in [BlockedPath.inboundTCP, .outboundTCP] { path.apply(to: 3, in: simulation) }
+    let address = "\(simulation.endpoint(of: 0))"
+    simulation.mutate(3) { _ = $0.beginJoinCall([address], .once, timeout: .seconds(10), now: $1) }
+    try simulation.run(for: .seconds(3))
+    let results = simulation.events(of: 3).compactMap {
+      if case .joining(.finish(let result, _)) = $0.event { result } else { nil }
+    }
+    #expect(results == [.connected(["node-0"], [])])
+  }
+
   @Test func `two newcomers that list each other both wait for the state`() throws {
     let simulation = try formed()
     for key in 0..<30 { try simulation.set(0, "\(key)", String(repeating: "x", count: 10_000)) }
@@ -149,10 +162,10 @@ import Testing
     try simulation.run(for: .seconds(10))
     simulation.resume(6)
     try simulation.run(for: .seconds(30))
-    let wasDamped = simulation.events(of: 6).contains {
-      if case .damped(true) = $0.event { true } else { false }
+    let wasMute = simulation.events(of: 6).contains {
+      if case .mute(true) = $0.event { true } else { false }
     }
-    #expect(!wasDamped)
+    #expect(!wasMute)
     try simulation.requireConvergence(within: .seconds(20))
   }
 

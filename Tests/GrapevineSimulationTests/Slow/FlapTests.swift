@@ -1,9 +1,10 @@
 import TestSupport
+import GrapevineTrials
 import GrapevineCore
 import GrapevineSimulation
 import Testing
 
-/// Flap damping: a partly reachable member doesn't flap, and a fully reachable one recovers.
+/// A member that any path reaches stays live, and a member that was cut off recovers.
 @Suite(.computing) struct FlapTests {
   private static let minutes = Scale.pick(2, full: 30)
   private static let count = Scale.pick(11, full: 23)
@@ -15,48 +16,63 @@ import Testing
     return (simulation, watch)
   }
 
-  /// Expects that the last node stays down without flapping.
-  ///
-  /// Every other node must have reported it down one to three times, must not list it as live now,
-  /// and must not have reported any other member down.
-  private static func expectCalm(_ simulation: Simulation, _ watch: Watch) {
-    let last = simulation.nodeIndices.count - 1
-    let id = simulation.engine(at: last).localID
-    for node in 0..<last {
-      #expect(1...3 ~= watch.count(.down(id), at: node), "at \(node)")
-      #expect(simulation.engine(at: node).status(of: MemberKey(id))?.state != .alive)
-    }
-    let others = watch.downs.filter { $0.node != last && $0.event.member != id }
-    #expect(others.isEmpty, "\(others.prefix(3))")
+  /// Expects that every node reads a new key of every other one, and lists it as live.
+  private static func expectCurrent(_ simulation: Simulation, within limit: Duration) throws {
+    for node in simulation.nodeIndices { try simulation.set(node, "now", "\(simulation.now)") }
+    try simulation.requireConvergence(within: limit)
+    #expect(simulation.agree(Array(simulation.nodeIndices)))
   }
 
-  @Test(
-    arguments: Scale.pick([(1, 11)], full: [(1, 23), (2, 23), (3, 23), (1, 5), (1, 60)])
-  )
-  func `a host that few members can reach is declared down and stays down`(
-    reaching: Int,
-    count: Int
-  ) throws {
+  @Test(arguments: Scale.pick([(1, 11)], full: [(1, 23), (2, 23), (3, 23), (1, 5)]))
+  func `a host that few members can reach stays live`(reaching: Int, count: Int) throws {
     let (simulation, watch) = try Self.cluster(count, seed: 1_401)
-    let cut = simulation.partition([count], from: Array(reaching..<count))
+    simulation.partition([count], from: Array(reaching..<count))
     try simulation.run(for: .seconds(60 * Self.minutes))
-    Self.expectCalm(simulation, watch)
-    // Once its firewall is fixed, the host recovers as soon as it notices.
-    simulation.heal(cut)
-    let time = try simulation.time(within: .seconds(20)) { $0.agree(Array(0...count)) }
-    #expect(time != nil)
+    #expect(watch.downs.isEmpty)
+    try Self.expectCurrent(simulation, within: .seconds(10))
   }
 
-  @Test func `a host that can't send to most members is declared down and stays down`()
-    throws
-  {
+  @Test(arguments: Scale.pick([8], full: [3, 8, 30]))
+  func `a hub keeps its branches, and gets them back after a cut`(count: Int) throws {
+    let (simulation, watch) = try Self.cluster(count, seed: 1_408)
+    for node in 2...count { simulation.partition([node], from: Array(1..<node)) }
+    try simulation.run(for: .seconds(60))
+    #expect(watch.downs.isEmpty)
+    for node in [count, 0] {
+      try Self.expectCurrent(simulation, within: .seconds(10))
+      let cut = simulation.isolate([node])
+      try simulation.run(for: .seconds(20))
+      simulation.heal(cut)
+      try simulation.run(for: .seconds(40))
+    }
+    try Self.expectCurrent(simulation, within: .seconds(10))
+  }
+
+  @Test func `a chain of four hosts stays together`() throws {
+    let (simulation, watch) = try Self.cluster(3, seed: 1_409)
+    simulation.partition([0], from: [2, 3])
+    simulation.partition([1], from: [3])
+    try simulation.run(for: .seconds(60 * Self.minutes))
+    #expect(watch.downs.isEmpty)
+  }
+
+  @Test func `a host that can send to only one member stays live`() throws {
     let (simulation, watch) = try Self.cluster(Self.count, seed: 1_402)
     _ = simulation.partitionOneWay(from: [Self.count], to: Array(1..<Self.count))
     try simulation.run(for: .seconds(60 * Self.minutes))
-    Self.expectCalm(simulation, watch)
+    #expect(watch.downs.isEmpty && !simulation.engine(at: Self.count).isMute)
   }
 
-  /// This fails for about one seed in twenty, where the damped host's refutation comes too late.
+  @Test func `a host that can send to nobody knows that it is mute`() throws {
+    let (simulation, _) = try Self.cluster(Self.count, seed: 1_410)
+    let cut = simulation.partitionOneWay(from: [Self.count], to: Array(0..<Self.count))
+    try simulation.run(for: .seconds(10))
+    #expect(simulation.nodeIndices.filter { simulation.engine(at: $0).isMute } == [Self.count])
+    simulation.heal(cut)
+    try simulation.run(for: .seconds(5))
+    #expect(!simulation.engine(at: Self.count).isMute && simulation.agree(Array(0...Self.count)))
+  }
+
   @Test func `a host that can send to all members but hears only one stays live`() throws {
     let (simulation, watch) = try Self.cluster(Self.count, seed: 1_403)
     _ = simulation.partitionOneWay(from: Array(1..<Self.count), to: [Self.count])
@@ -100,7 +116,7 @@ import Testing
     }
   }
 
-  @Test func `a host that stays down adds less than 125 percent to idle traffic`() throws {
+  @Test func `a host that one member reaches adds less than 125 percent to idle traffic`() throws {
     let (simulation, _) = try Self.cluster(Self.count, seed: 1_407)
     func packetCount(of duration: Duration) throws -> Int {
       let before = simulation.sum(\.packetsOut)

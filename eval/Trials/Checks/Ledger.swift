@@ -161,7 +161,7 @@ extension Ledger {
       .stateRefused, .replicationUnheard,
       .answersByStreamOnly, .wasPaused, .peerChanged, .lockGranted, .lockLost, .lockQueued, .detail,
       .message, .moved,
-      .addressShared, .heardButNotReached, .damped, .joining:
+      .addressShared, .heardButNotReached, .mute, .joining:
       break
     }
   }

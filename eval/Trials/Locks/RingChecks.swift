@@ -297,7 +297,7 @@ extension RingChecks {
     return members.allSatisfy { node in
       simulation.state(of: node) == .running
         && simulation.read(node) { engine, _ in
-          engine.liveMemberCount == members.count && !engine.isDamped
+          engine.liveMemberCount == members.count && !engine.isMute
             && members.allSatisfy { other in
               let key = simulation.read(other) { engine, _ in engine.ownKey }
               return engine.status(of: key)?.state == .alive

@@ -19,6 +19,8 @@ package struct BadDay: Sendable, Hashable {
   private(set) var faults: [Fault] = []
   /// Whether all those members name the same zone.
   private(set) var sharesZone: Bool = false
+  /// The number of first members that reach all others, if those reach only them; otherwise 0.
+  private(set) var hubCount: Int = 0
   /// Whether a further member joins each second, and leaves two seconds later.
   let hasRollout: Bool
   /// The size of the values that two members write in the end, each before a small one.
@@ -30,14 +32,17 @@ package struct BadDay: Sendable, Hashable {
   }
 
   /// Whether the second and the third of three zones can't reach each other.
-  var hasBrokenLink: Bool { faults.isEmpty }
+  var hasBrokenLink: Bool { faults.isEmpty && hubCount == 0 }
 
   fileprivate init(in cluster: OrdinaryCluster) {
     var random = Xoshiro256(seed: cluster.seed ^ 0x4261_6444_6179)
     func drawFault() -> Fault { Self.allFaults[random.index(Self.allFaults.count)] }
     hasRollout = random.chance(1, outOf: 4)
     largeSize = 70_000 + random.index(min(970_000, 8_000_000 / cluster.size))
-    guard random.chance(4, outOf: 5) else { return }
+    guard random.chance(4, outOf: 5) else {
+      if random.chance(1, outOf: 2) { hubCount = min(1 + random.index(3), cluster.size - 2) }
+      return
+    }
     let common = random.chance(1, outOf: 2) ? drawFault() : nil
     faults = (0...random.index(cluster.size / 3)).map { _ in common ?? drawFault() }
     sharesZone = cluster.zoneCount > 0 && cluster.regionCount == 1 && random.chance(1, outOf: 2)
@@ -47,6 +52,7 @@ package struct BadDay: Sendable, Hashable {
     let names = faults.map(\.name)
     let parts: [String?] = [
       sharesZone ? "those in one zone" : nil, hasBrokenLink ? "a broken link between zones" : nil,
+      hubCount > 0 ? "branches that reach only \(hubCount) of them" : nil,
       hasRollout ? "a rollout" : nil, "large values of \(largeSize / 1_000) kB",
     ]
     return Set(names).sorted().map { name in "\(names.count { $0 == name }) \(name)" }

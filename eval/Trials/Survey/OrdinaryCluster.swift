@@ -89,7 +89,9 @@ package struct OrdinaryCluster: Sendable, Hashable {
   }
 
   private func limit(for trip: Duration) -> Duration {
-    guard badDay == nil else { return self.trip * 6 + .milliseconds(200) }
+    if let badDay {
+      return self.trip * 6 + (badDay.hubCount > 0 ? .seconds(5) : .milliseconds(200))
+    }
     return (trip * 3 + .milliseconds(30)) * (lossPerMille > 0 ? 2 : 1)
   }
 

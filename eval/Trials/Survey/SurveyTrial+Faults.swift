@@ -58,6 +58,11 @@ extension SurveyTrial {
     if cluster.badDay?.hasBrokenLink == true {
       simulation.partition(nodes.filter { $0 % 3 == 1 }, from: nodes.filter { $0 % 3 == 2 })
     }
+    if let hubCount = cluster.badDay?.hubCount, hubCount > 0 {
+      for node in nodes.dropFirst(hubCount + 1) {
+        simulation.partition([node], from: Array(hubCount..<node))
+      }
+    }
     for (node, fault) in zip(cluster.healthyCount..., cluster.faults) {
       switch fault {
       case .blocked(let path): path.apply(to: node, in: simulation)

@@ -122,7 +122,7 @@ final class CoverageRecorder {
     case .member, .joinFinished, .reachabilityChecked, .stateRefused, .wasPaused, .peerChanged,
       .lockGranted, .lockLost, .lockQueued, .detail, .message, .moved, .addressShared,
       .heardButNotReached,
-      .damped, .joining:
+      .mute, .joining:
       break
     }
   }

@@ -227,12 +227,6 @@ extension SwarmRun {
   private mutating func requireExactMembership() throws(Swarm.Failure) {
     let group = members
     try requireLiveness { () throws(Violation) in try simulation.requireAllLive(among: group) }
-    // Allow extra time while all nodes are damped, because a damped node suspects only one dead
-    // member at a time.
-    for _ in simulation.nodeIndices
-    where !members.isEmpty && members.allSatisfy({ simulation.engine(at: $0).isDamped }) {
-      try advance(options.configuration.interval * FlapDamping.suspicionDelay)
-    }
     try advance(options.configuration.memberExpiry + detectionTimeout)
     _ = try converge(within: options.convergenceDuration)
     try requireNoStaleMembers()

@@ -52,8 +52,8 @@ extension NodeLog {
       append(.info, "took a higher generation than a previous instance", ["now": "\(id)"])
     case .moved(let address):
       append(.info, "the advertised address changed", ["now": "\(address)"])
-    case .addressShared, .heardButNotReached, .damped(true): collectUnreachable(event)
-    case .damped(false): append(.info, "others reach this node again", [:])
+    case .addressShared, .heardButNotReached, .mute(true): collectUnreachable(event)
+    case .mute(false): append(.info, "members hear this node again", [:])
     case .message(.missed(let count, let topic, let id)):
       append(.info, "missed broadcasts", ["member": "\(id)", "topic": topic, "missed": "\(count)"])
     case .detail(let detail): collect(detail)
@@ -104,12 +104,12 @@ extension NodeLog {
           "fix": "set `advertise` on that member to an address that others can reach",
         ]
       )
-    case .damped(true):
+    case .mute(true):
       begin(
         .init(.unreachable),
         event,
         .warning,
-        "most members can't reach this node: it stays down for them until they can",
+        "no member hears this node: it is down for them until they do",
         ["fix": "open its port for UDP and TCP, both ways"]
       )
     default: break

@@ -5,8 +5,6 @@ struct AckTable: Sendable {
     case probe
     /// The failure detector is measuring a long round trip.
     case timedPing
-    /// Flap damping is checking whether members can reach this node.
-    case damping
     /// This node is pinging a member that was reported as down.
     case challenge
     /// This node is pinging a member on behalf of another member.
@@ -32,7 +30,7 @@ struct AckTable: Sendable {
     fileprivate var removesOwnEntries: Bool {
       switch self {
       case .challenge, .relay, .reach, .checkup, .takeover, .link: true
-      case .probe, .timedPing, .damping, .roundTrips, .addressCheck, .leave: false
+      case .probe, .timedPing, .roundTrips, .addressCheck, .leave: false
       }
     }
   }

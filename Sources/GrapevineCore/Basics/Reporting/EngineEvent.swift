@@ -33,8 +33,8 @@ package enum EngineEvent: Sendable, Hashable {
   case addressShared(MemberID, Endpoint)
   /// A member is unreachable at its advertised address, and its packets come from another address.
   case heardButNotReached(MemberID, at: Endpoint, heardFrom: Endpoint)
-  /// Flap damping started or ended; a damped node stays down because most members don't answer it.
-  case damped(Bool)
+  /// No member hears this node although it hears them, or that has ended.
+  case mute(Bool)
   /// This node acquired a lock.
   case lockGranted(LockID, epoch: LockEpoch)
   /// This node lost a lock, or its claim to one, without releasing it.

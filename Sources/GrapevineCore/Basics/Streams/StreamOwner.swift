@@ -11,8 +11,8 @@ enum StreamOwner: Sendable, Hashable {
   case courier
   /// The failure detector checks whether a member answers.
   case probe
-  /// This node checks whether enough members can reach it.
-  case damping
+  /// This node checks whether any member hears it.
+  case muteCheck
   case liveness
   /// The failure detector checks whether a member's process has ended.
   case exitCheck
@@ -34,7 +34,7 @@ enum StreamOwner: Sendable, Hashable {
   /// The streams of the other owners have separate limits.
   var sharesOutboundLimit: Bool {
     switch self {
-    case .peer, .damping, .liveness, .exitCheck, .checkup: false
+    case .peer, .muteCheck, .liveness, .exitCheck, .checkup: false
     default: true
     }
   }

@@ -58,6 +58,7 @@ extension FailureDetector {
     }
     suspicions.shift(by: length)
     challenges.shift(by: length)
+    muteCheck.shift(by: length)
     exits.removeAll(&node.streams)
   }
 
@@ -234,6 +235,8 @@ extension FailureDetector {
     } else {
       node.metrics.relayAnswers += 1
       observations[index].relay = peer
+      // The relay may be the only member that this node reaches, so the two compare their state.
+      (node.connections.lastRelay, node.connections.extraPeer) = (peer, peer)
     }
     markAlive(index, &node)
   }
@@ -243,14 +246,14 @@ extension FailureDetector {
     timedPing.send(to: slot, &node)
   }
 
-  /// Gives probes and reachability checks more time if a stream connects too slowly for an answer.
+  /// Gives probes and the ``MuteCheck`` more time if a stream connects too slowly for an answer.
   ///
-  /// It counts only while the probe has no ack, or after a check has failed. Otherwise a slow
+  /// It counts only while the probe has no ack, or the check is overdue. Otherwise a slow
   /// connection only shows that TCP has repeated a lost packet.
   func recordConnection(_ session: StreamSession, _ node: inout LocalNode) {
     let isUnanswered =
-      session.owner == .damping
-      ? damping.isActive || damping.failedCheck != nil
+      session.owner == .muteCheck
+      ? muteCheck.isOverdue(node)
       : observations.contains { $0.probe?.stream == session.id }
     guard isUnanswered, !node.configuration.sendsOverConnections else { return }
     let elapsed = node.clock.since(session.progressAt)

@@ -7,17 +7,19 @@ extension FailureDetector {
   /// other observers follow, once per probe. Then come recently heard members, and finally random
   /// ones.
   ///
-  /// Returns no relays while three or more members are being probed, or in the first round of an
-  /// inherited probe.
+  /// Returns at most one relay while three or more members are being probed, or in the first round
+  /// of an inherited probe or of a member that only a relay reaches.
   func relays(for observation: Observation, _ node: inout LocalNode) -> [Int] {
-    let count = node.configuration.relayCount
-    guard !isProbing(atLeast: 3), let probe = observation.probe,
-      probe.round > 1 || !probe.isInherited, count > 0
-    else { return [] }
+    guard let probe = observation.probe else { return [] }
+    let known = observation.relay.map { [$0] } ?? node.provenRelays
+    let isSparing =
+      isProbing(atLeast: 3)
+      || probe.round == 1 && (probe.isInherited || isOnlyRelayed(observation, node))
+    guard !isSparing || probe.round > 1 || !known.isEmpty else { return [] }
+    let count = min(node.configuration.relayCount, isSparing ? 1 : .max)
     let alertsObservers =
-      observation.schedule.isRoundRobin && (probe.round == 1 || probe.isInherited)
-    let preferred =
-      (observation.relay.map { [$0] } ?? []) + (alertsObservers ? observation.otherObservers : [])
+      !isSparing && observation.schedule.isRoundRobin && (probe.round == 1 || probe.isInherited)
+    let preferred = known + (alertsObservers ? observation.otherObservers : [])
     var heard = node.members.recentlyHeard(since: recentCutoff(node))
     node.random.shuffle(&heard)
     var chosen: [Int] = []
@@ -29,6 +31,7 @@ extension FailureDetector {
       chosen.append(slot)
     }
     for slot in preferred.compactMap(node.members.slot(of:)) + heard { consider(slot) }
+    guard !isSparing else { return chosen }
     // Members are sorted by a hash, so consecutive members from a random start are a random sample.
     let liveCount = node.members.liveCount
     let start = node.random.index(liveCount)
@@ -37,6 +40,14 @@ extension FailureDetector {
       consider(node.members.slot(atLiveRank: rank % liveCount))
     }
     return chosen
+  }
+
+  /// Returns whether a relay has reached the member, which this node hasn't heard for a while.
+  private func isOnlyRelayed(_ observation: Observation, _ node: borrowing LocalNode) -> Bool {
+    guard observation.relay != nil, let slot = node.members.slot(of: observation.key) else {
+      return false
+    }
+    return node.clock.since(node.members.heardAt(slot)) > 20 * node.interval
   }
 
   /// Schedules an early probe when another observer probes the same member, unless this node heard

@@ -16,8 +16,6 @@ extension FailureDetector {
     _ node: inout LocalNode
   ) -> Instant {
     guard node.clock >= health.healthyAt else { return health.healthyAt }
-    let dampedUntil = nextSuspicionTime(node)
-    guard node.clock >= dampedUntil else { return dampedUntil }
     if node.clock.since(lastPacketAt) >= 2 * node.interval {
       // This node may be cut off itself, so all suspicions share one delay.
       let deferredUntil = suspicionsDeferredUntil ?? node.clock.advanced(by: 2 * node.interval)
@@ -54,9 +52,6 @@ extension FailureDetector {
     observations[index].isSuspected = true
     observations[index].dueAt = .never
     node.metrics.accusationsOut += 1
-    damping.nextSuspicionAt = node.clock.advanced(
-      by: FlapDamping.suspicionDelay * node.interval
-    )
     node.members.update(slot) { $0.status.suspect(by: own) }
     node.pingWithStatus(slot)
     guard node.members.status(slot) != before else { return nil }

@@ -22,7 +22,7 @@ struct FailureDetector: Sendable {
   var sample: Sample?
 
   var health: LocalHealth
-  var damping: FlapDamping
+  var muteCheck: MuteCheck = MuteCheck()
   /// When the last packet from any member arrived.
   var lastPacketAt: Instant
   /// When a probed member last answered over a stream; nil if none has.
@@ -33,13 +33,12 @@ struct FailureDetector: Sendable {
 
   init(_ node: LocalNode) {
     health = LocalHealth(limit: node.configuration.healthLimit)
-    damping = FlapDamping(interval: node.interval)
     lastPacketAt = node.clock
   }
 
   @inline(__always)
   var nextDue: Instant {
-    var deadline = min(rings.dueAt, damping.dueAt)
+    var deadline = min(rings.dueAt, muteCheck.dueAt)
     guard !Mutation.ignoreDetectorDeadlines.isEnabled else { return deadline }
     for observation in observations { deadline = min(deadline, observation.dueAt) }
     return min(

@@ -146,6 +146,24 @@ extension Joining {
     } else {
       (firstContact, stateWait) = (.over, nil)
       node.emit(.joining(.endFirstContact))
+      acceptPacketAnswers(&node)
+    }
+  }
+
+  /// Lets the calls count each member that has answered in packets while its dial gets no answer.
+  private mutating func acceptPacketAnswers(_ node: inout LocalNode) {
+    for session in node.streams where session.phase == .connecting && node.phase == .active {
+      let heard = node.members.recentlyHeard(since: session.progressAt)
+      guard let ticket = session.owner.joinTicket,
+        let slot = heard.first(where: { node.members.endpoint(inSlot: $0) == session.endpoint })
+      else { continue }
+      let (dial, id) = (
+        Dial(ticket: ticket, endpoint: session.endpoint), node.members.id(inSlot: slot)
+      )
+      for index in calls.indices {
+        calls[index].updateAttempts(&node) { attempt, _ in attempt.handle(.joined(id), of: dial) }
+      }
+      dueAt = node.clock
     }
   }
 

@@ -77,7 +77,7 @@ extension Inquiries {
     routes[key] = routing
   }
 
-  /// Returns the next relays to try for `target`, round robin over the live members.
+  /// Returns the next relays to try for `target`: a proven one, and then all live members in turn.
   private static func nextRelays(
     to target: MemberKey,
     for requester: MemberKey,
@@ -87,13 +87,15 @@ extension Inquiries {
     let count = node.members.liveCount
     guard count > 0 else { return [] }
     var rank = last.map { node.members.liveRank(atOrAbove: $0) + 1 } ?? node.random.index(count)
-    var chosen: [MemberKey] = []
+    var chosen = last == nil ? node.provenRelays.filter { $0 != requester && $0 != target } : []
     // Allow for skipping three members: this node, the requester and the target.
     for _ in 0..<min(count, node.configuration.relayCount + 3)
     where chosen.count < node.configuration.relayCount {
       let key = node.members.key(inSlot: node.members.slot(atLiveRank: rank % count))
       rank += 1
-      if key != node.key, key != requester, key != target { chosen.append(key) }
+      if key != node.key, key != requester, key != target, !chosen.contains(key) {
+        chosen.append(key)
+      }
     }
     return chosen
   }
@@ -169,6 +171,7 @@ extension Inquiries {
   mutating func forwardAck(_ ack: Ping, _ node: inout LocalNode) {
     guard let relay = removeRelay(ack.sequence, ack.target, &node) else { return }
     node.acknowledge(relay.requesterSequence, relay.target, to: relay.requester)
+    node.connections.relaysUntil = node.clock.advanced(by: 2 * node.interval)
   }
 
   private mutating func removeRelay(

@@ -21,10 +21,10 @@ extension Locks {
   }
 
   /// Starts or ends a time without locks, in which other members consider this node dead.
-  mutating func toggleDamping(_ node: inout LocalNode) {
-    isDamped.toggle()
+  mutating func toggleMute(_ node: inout LocalNode) {
+    isMute.toggle()
     beginGrace(&node)
-    dropHeldLocks(.damped, &node)
+    dropHeldLocks(.mute, &node)
     resumeClaims(&node)
   }
 

@@ -27,8 +27,8 @@ struct Locks: Sendable {
   var graceEndsAt: Instant
   /// Whether the node has never had a peer and never held a lock.
   var isNew: Bool = true
-  /// Whether most members can't reach this node.
-  var isDamped: Bool = false
+  /// Whether no member hears this node.
+  var isMute: Bool = false
   /// The lowest incarnation for which this node hasn't yet handled a report that it is down.
   private var unreportedIncarnation: UInt64 = 0
 
@@ -103,7 +103,7 @@ extension Locks {
 
 extension Locks {
   /// The time from which the node may take locks, if it has a lease.
-  var allowedAt: Instant { isDamped ? .never : graceEndsAt }
+  var allowedAt: Instant { isMute ? .never : graceEndsAt }
 
   /// Returns the time from which the node may take the locks of a ring.
   func allowedAt(in ring: RingID?, now: Instant) -> Instant {

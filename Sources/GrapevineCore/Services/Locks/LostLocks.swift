@@ -2,7 +2,7 @@
 package enum LockLoss: String, Sendable {
   case paused = "the process was paused for too long"
   case contested = "another node has taken the lock, or may have"
-  case damped = "most members can't reach this node"
+  case mute = "no member hears this node"
   case newGeneration = "the node had to take a new generation"
   case leaseExpired = "the node no longer reaches a majority"
   case stopped = "the node has left or lost its name"

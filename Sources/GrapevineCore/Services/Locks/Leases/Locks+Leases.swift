@@ -56,10 +56,10 @@ extension Locks {
     advanceVoting(&outgoing, &node)
   }
 
-  /// Keeps a damped node off the voters' lists, because most members couldn't ask it.
+  /// Keeps a mute node off the voters' lists, because it couldn't answer claims.
   mutating func skipsRound(in ring: RingID?, _ node: borrowing LocalNode) -> Bool {
-    if isDamped { self[leaseIn: ring].abandonRound(nextAt: node.clock.advanced(by: node.interval)) }
-    return isDamped
+    if isMute { self[leaseIn: ring].abandonRound(nextAt: node.clock.advanced(by: node.interval)) }
+    return isMute
   }
 
   mutating func answer(_ request: LeaseRequest, to peer: MemberKey, _ node: inout LocalNode)
