@@ -22,10 +22,14 @@ extension Engine {
   ) -> (count: Int, entries: [EntryPreview]) {
     guard let slot = node.members.slot(of: MemberKey(member)) else { return (0, []) }
     let state = node.members.state(slot).visible
-    let isLarge = state.entryCount > max(limit, 100)
+    let absence = absence(slot, now: node.clock)
+    // Only a scan can count the keys whose time to live has ended.
+    let isLarge = state.entryCount > max(limit, 100) && absence == .zero
     var (count, entries) = (0, [EntryPreview]())
     state.forEach { entry in
-      guard !entry.isDeleted, !entry.isReserved else { return true }
+      guard !entry.isDeleted, !entry.isReserved, !entry.hasEnded(after: absence) else {
+        return true
+      }
       count += 1
       guard count <= limit else { return !isLarge }
       let value = entry.bytes[entry.header.value]

@@ -150,7 +150,7 @@ extension Engine {
   }
 
   /// Returns the time since a member went down or left, or zero while it is live.
-  private func absence(_ slot: Int, now: Instant) -> TimeAmount {
+  func absence(_ slot: Int, now: Instant) -> TimeAmount {
     node.members.isLive(slot) ? .zero : max(now, node.clock).since(node.members[slot].departedAt)
   }
 

@@ -29,6 +29,9 @@ import Testing
     for (seconds, expected) in [(3, count), (2, count / 3 * 2), (16, count / 3)] {
       try simulation.run(for: .seconds(seconds))
       #expect(keyCounts(simulation, at: [0, 2, 3]) == [expected])
+      let id = simulation.engine(at: 1).localID
+      let preview = simulation.engine(at: 0).preview(of: id, limit: 4, sizeLimit: 1, rings: [])
+      #expect(preview.count == expected)
       #expect((simulation.engine(at: 0).entry("0", of: "node-1") != nil) == (expected == count))
     }
   }
