@@ -220,7 +220,7 @@ extension Exchange {
     } else if diff.confirmedVersion != nil {
       introductionCount = 0
     }
-    if node.prefersContacts, !isPaced, !diff.missing.isEmpty { recordLack(diff.missing, &node) }
+    if !isPaced, !diff.missing.isEmpty { recordLack(diff.missing, &node) }
   }
 
   /// Notices a peer that doesn't take an update, for example because it is at a limit.
@@ -232,7 +232,7 @@ extension Exchange {
       return lack = (item.key, item.replica.version, node.clock)
     }
     if node.clock.since(lack.since) >= Connections.stallLimit * node.interval {
-      // The peer can't pass the update on to its own contacts.
+      // The peer can't pass the update on to its own peers.
       node.connections.extraPeer = node.anyLiveMember().map(node.members.key(inSlot:))
     }
   }
