@@ -67,20 +67,24 @@ extension Engine {
   }
 
   /// Admits or refuses the sender of an ack; a heartbeat then makes up for its dropped packets.
-  mutating func handleIntroduction(_ other: Introduction?, of peer: MemberKey, at source: Endpoint)
-  {
-    let wasKnown = admission.knows(peer, node)
+  mutating func handleIntroduction(_ other: Introduction?, in ack: Ping, at source: Endpoint) {
+    let (peer, wasKnown) = (ack.target, admission.knows(ack.target, node))
     guard review(other, of: peer, at: source) else { return node.metrics.drops[.misdirected] += 1 }
     if !wasKnown { Heartbeats.send(to: source, &node) }
+    guard node.members.isLive(peer) else { return }
+    joins.joining.handleHello(of: peer, ack.section?.signal, now: node.clock)
   }
 
   /// Tells the observers of a new ID, which they pass on in the same way.
   mutating func announceCluster(to observers: [MemberKey]) {
     guard admission.takeAnnouncement() else { return }
-    for slot in observers.compactMap(node.members.slot(of:)) {
-      let (key, address) = (node.members.key(inSlot: slot), node.members.endpoint(inSlot: slot))
-      introduce(to: key, at: address, in: .ping, introductionSequence)
-    }
+    for observer in observers { introduce(to: observer) }
+  }
+
+  /// Sends a member an introduction, which it answers with its own.
+  mutating func introduce(to member: MemberKey) {
+    guard let slot = node.members.slot(of: member) else { return }
+    introduce(to: member, at: node.members.endpoint(inSlot: slot), in: .ping, introductionSequence)
   }
 
   /// The sequence number of all pings that ask for an introduction, so that they need no state.
@@ -95,9 +99,11 @@ extension Engine {
     let unknown = admission.knows(peer, node) ? nil : address
     let introduction = admission.introduction(to: unknown, ownSeeds, node)
     let ping = Ping(sequence: sequence, target: kind == .ping ? peer : node.key)
+    let isolation = kind == .ack ? isolation : nil
     node.send(kind, to: address) { bytes in
       ping.writeHeader(to: &bytes)
       let head = Section.begin(ping.target, in: &bytes)
+      if let isolation { Signal.isolation(isolation).write(to: &bytes) }
       introduction.write(to: &bytes)
       Section.end(head, in: &bytes)
     }

@@ -118,7 +118,9 @@ extension Engine {
     }
     if isDirect, owner == nil || owner == .probe { detector.countAck(from: peer) }
     switch owner {
-    case .probe: detector.handleAck(ack, from: peer, &node)
+    case .probe:
+      if !isDirect { node.connections.relayAddress = source }
+      detector.handleAck(ack, from: peer, &node)
     case .challenge where !isDirect: detector.challenges.handleRelayedAck(ack, &node)
     case .timedPing where isDirect: detector.timedPing.receive(ack, &node)
     case .reach: queries.reachability.handleAck(ack, from: peer, &node)

@@ -66,7 +66,9 @@ extension Engine {
         ? refuse(id, Exclusion.otherCluster.refusal) : fail(id, .otherCluster, .abort)
     }
     node.streams.identify(peer, hello.purpose, on: id)
-    if section.key != node.key { joins.joining.handleHello(section, now: node.clock) }
+    if section.key != node.key {
+      joins.joining.handleHello(of: section.key, section.signal, now: node.clock)
+    }
     if let port {
       handleLivenessHello(section.key, from: UInt16(truncatingIfNeeded: port), session)
     } else if isInbound {

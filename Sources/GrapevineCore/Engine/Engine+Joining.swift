@@ -89,6 +89,7 @@ extension Engine {
     // A dial can end at once, which is a new input.
     repeat {
       joins.joining.advance(waitedForNameAt: names.waitedAt, &node)
+      if let peer = joins.joining.search.askedPeer.take() { introduce(to: peer) }
       for step in exchange(&joins.joining.steps.queue, with: []) {
         switch step {
         case .dial(let dial): begin(dial, isExplicit: joins.joining.isExplicit(dial))

@@ -56,7 +56,8 @@ extension Engine {
     case .push:
       let head = try PushHeader.read(datagram, &reader)
       if ChannelSection.isPresent(datagram, reader) {
-        try messaging.handlePush(head, datagram, reader, from: header.sender, &node)
+        let detour = detector.detour(to: head.arc, node)
+        try messaging.handlePush(head, datagram, reader, from: header.sender, via: detour, &node)
         break
       }
       try PushHeader.validate(datagram, reader)
@@ -73,16 +74,18 @@ extension Engine {
       let ack = try Ping.read(datagram, &reader)
       let introduction = try ack.introduction(in: datagram)
       if ack.sequence == introductionSequence, ack.target == header.sender {
-        handleIntroduction(introduction, of: header.sender, at: source)
+        handleIntroduction(introduction, in: ack, at: source)
       } else {
         handleAck(ack, datagram, from: header.sender, at: source)
       }
     case .request:
       let (sequence, request) = try Inquiry.readRequest(datagram, &reader)
       if isUnknown { return askForIntroduction(of: header.sender, at: source) }
+      if isUnexpectedSource { node.connections.relayAddress = source }
       handleRequest(request, sequence, from: header.sender, at: source)
     case .reply:
       let (sequence, reply) = try Inquiry.readReply(datagram, &reader)
+      if isUnexpectedSource, !isUnknown { node.connections.relayAddress = source }
       handleReply(reply, sequence, from: header.sender, at: source)
     }
     detector.recordHeard(header.sender, isScheduled: isScheduled, &node)

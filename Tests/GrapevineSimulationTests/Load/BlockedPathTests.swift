@@ -58,6 +58,8 @@ import Testing
       simulation.engine(at: 3).isInFirstContact
     }
     #expect(end != nil && simulation.member(named: "node-0", at: 3)?.entries.count == 2)
+    try simulation.run(for: .seconds(1))
+    #expect(simulation.engine(at: 3).searchObstacle == nil)
     simulation.leave(3)
     try simulation.run(for: .seconds(1))
     let counts = simulation.events(of: 3).compactMap {

@@ -8,8 +8,12 @@ struct Connections: Sendable {
   var observers: [MemberKey] = []
   /// A member that gets a heartbeat in the next round, because the usual peers may not suffice.
   var extraPeer: MemberKey?
-  /// The relay that last reached a probed member; in a network with a hub, it reaches them all.
+  /// The relay that last reached any member; in a network with a hub, it reaches them all.
   var lastRelay: MemberKey?
+  /// The address from which a packet has come on another member's behalf, since the last round.
+  ///
+  /// That relay may be the only member that this node reaches, so it gets a heartbeat.
+  var relayAddress: Endpoint?
   /// Until when this node counts as a relay, which some peers may need for all their updates.
   var relaysUntil: Instant = .zero
   /// How long packets have recently waited inside this process, for a dial or for a thread.

@@ -69,8 +69,11 @@ extension LocalNode {
     }
   }
 
-  /// The relay that last reached a probed member, if it is live.
+  /// The relay that last reached any member, if it is live.
   var provenRelays: [MemberKey] { [connections.lastRelay].compactMap { $0 }.filter(members.isLive) }
+
+  /// Records that this node has passed on an answer as a relay.
+  mutating func recordRelaying() { connections.relaysUntil = clock.advanced(by: 2 * interval) }
 
   /// Asks a relay to ping `target` on behalf of this node.
   mutating func requestPing(of target: MemberKey, via slot: Int, _ sequence: SequenceNumber) {

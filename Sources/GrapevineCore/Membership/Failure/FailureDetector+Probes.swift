@@ -235,8 +235,7 @@ extension FailureDetector {
     } else {
       node.metrics.relayAnswers += 1
       observations[index].relay = peer
-      // The relay may be the only member that this node reaches, so the two compare their state.
-      (node.connections.lastRelay, node.connections.extraPeer) = (peer, peer)
+      node.connections.lastRelay = peer
     }
     markAlive(index, &node)
   }

@@ -42,6 +42,14 @@ extension FailureDetector {
     return chosen
   }
 
+  /// Returns the relay for a push to a single member that this node reaches only through it.
+  func detour(to arc: Arc, _ node: borrowing LocalNode) -> MemberKey? {
+    guard arc.lower == arc.upper, let index = observations.index(of: arc.lower),
+      isOnlyRelayed(observations[index], node)
+    else { return nil }
+    return observations[index].relay
+  }
+
   /// Returns whether a relay has reached the member, which this node hasn't heard for a while.
   private func isOnlyRelayed(_ observation: Observation, _ node: borrowing LocalNode) -> Bool {
     guard observation.relay != nil, let slot = node.members.slot(of: observation.key) else {

@@ -119,9 +119,9 @@ extension Joining {
     if isInFirstContact || !calls.isEmpty { dueAt = now }
   }
 
-  mutating func handleHello(_ section: Section, now: Instant) {
+  mutating func handleHello(of peer: MemberKey, _ signal: Signal?, now: Instant) {
     guard search.isActive else { return }
-    search.recordHello(section)
+    search.recordHello(of: peer, signal)
     dueAt = now
   }
 

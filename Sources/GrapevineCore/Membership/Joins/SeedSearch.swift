@@ -15,6 +15,8 @@ struct SeedSearch: Sendable {
   /// Whether the node's locks wait for the search.
   var isAwaited: Bool = false
   private var nextPingAt: Instant = .zero
+  /// The peer that the engine should also ask in a packet, in case TCP is blocked.
+  var askedPeer: MemberKey?
 
   private static var helloLimit: Int { 16 }
   /// The most intervals between two pings, if the node's work waits for them and if it doesn't.
@@ -26,11 +28,11 @@ struct SeedSearch: Sendable {
     if phase == .withoutSeeds { (phase, self.heedsRefusals) = (.searching, heedsRefusals) }
   }
 
-  mutating func recordHello(_ section: Section) {
-    let isolation: Isolation? =
-      if case .isolation(let value) = section.signal { value } else { nil }
-    hellos = hellos.filter { $0.peer != section.key }.suffix(Self.helloLimit - 1)
-    hellos.append((section.key, isolation))
+  /// Records what a peer says about itself in a hello, or in an ack with an introduction.
+  mutating func recordHello(of peer: MemberKey, _ signal: Signal?) {
+    let isolation: Isolation? = if case .isolation(let value) = signal { value } else { nil }
+    hellos = hellos.filter { $0.peer != peer }.suffix(Self.helloLimit - 1)
+    hellos.append((peer, isolation))
   }
 
   /// Returns why the node may not found a cluster; nil if it may, or doesn't search.
@@ -124,9 +126,10 @@ struct SeedSearch: Sendable {
     let oldest = (unheard ?? hellos.first { node.members.isLive($0.peer) }?.peer).flatMap {
       node.members.slot(of: $0)
     }
-    guard node.streams.outboundCount < node.configuration.joinStreamLimit,
-      let slot = (node.random.chance(1, outOf: 2) ? oldest : nil) ?? node.anyLiveMember()
+    guard let slot = (node.random.chance(1, outOf: 2) ? oldest : nil) ?? node.anyLiveMember()
     else { return }
+    askedPeer = node.members.key(inSlot: slot)
+    guard node.streams.outboundCount < node.configuration.joinStreamLimit else { return }
     let deadline = node.clock.advanced(by: 2 * node.responseTimeout)
     _ = node.open(.ping, to: slot, for: .announcement, deadline: deadline)
   }

@@ -80,6 +80,7 @@ extension Heartbeats {
     let targets = isRoundRobin ? observers[turn...].prefix(1) : observers[...]
     Self.send(to: targets, isScheduled: true, &node)
     if isRoundRobin, widensFanout { Self.sendToRandomMembers(insteadOf: observers, &node) }
+    if let relay = node.connections.relayAddress.take() { Self.send(to: relay, &node) }
     if let peer = node.connections.extraPeer.take() {
       Self.send(to: [peer], isScheduled: false, &node)
     } else if roundCount % (isRoundRobin && !widensFanout ? 16 : 4) == 0 {

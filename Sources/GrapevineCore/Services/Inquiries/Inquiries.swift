@@ -87,17 +87,15 @@ extension Inquiries {
     let count = node.members.liveCount
     guard count > 0 else { return [] }
     var rank = last.map { node.members.liveRank(atOrAbove: $0) + 1 } ?? node.random.index(count)
-    var chosen = last == nil ? node.provenRelays.filter { $0 != requester && $0 != target } : []
+    var chosen: [MemberKey] = []
     // Allow for skipping three members: this node, the requester and the target.
     for _ in 0..<min(count, node.configuration.relayCount + 3)
     where chosen.count < node.configuration.relayCount {
       let key = node.members.key(inSlot: node.members.slot(atLiveRank: rank % count))
       rank += 1
-      if key != node.key, key != requester, key != target, !chosen.contains(key) {
-        chosen.append(key)
-      }
+      if key != node.key, key != requester, key != target { chosen.append(key) }
     }
-    return chosen
+    return node.provenRelays.filter { !(chosen + [requester, target]).contains($0) } + chosen
   }
 
   private mutating func send(
@@ -164,6 +162,7 @@ extension Inquiries {
     recordReply(from: peer, at: source, &node)
     guard let relay = removeRelay(sequence, peer, &node) else { return true }
     node.send(reply, relay.requesterSequence, as: peer, to: relay.requester)
+    node.recordRelaying()
     return false
   }
 
@@ -171,7 +170,7 @@ extension Inquiries {
   mutating func forwardAck(_ ack: Ping, _ node: inout LocalNode) {
     guard let relay = removeRelay(ack.sequence, ack.target, &node) else { return }
     node.acknowledge(relay.requesterSequence, relay.target, to: relay.requester)
-    node.connections.relaysUntil = node.clock.advanced(by: 2 * node.interval)
+    node.recordRelaying()
   }
 
   private mutating func removeRelay(
@@ -195,6 +194,7 @@ extension Inquiries {
     let relay = routing.triedRelays.first { key in
       node.members.slot(of: key).map { node.members.endpoint(inSlot: $0) } == source
     }
+    node.connections.lastRelay = relay ?? node.connections.lastRelay
     routes[peer] = relay.map {
       IndirectRoute(relay: $0, hops: routing.hops, triedRelays: routing.triedRelays)
     }

@@ -7,11 +7,12 @@ extension Messaging {
     _ bytes: Span<UInt8>,
     _ start: WireReader,
     from peer: MemberKey,
+    via detour: MemberKey?,
     _ node: inout LocalNode
   ) throws(MalformedDatagram) {
     let section = try ChannelSection.read(bytes, start)
     guard node.members.contains(peer) else { return node.metrics.drops[.misdirected] += 1 }
-    courier.forward(head, bytes, start, &node)
+    courier.forward(head, bytes, start, via: detour == peer ? nil : detour, &node)
     guard head.arc.contains(node.key) else { return }
     let route: Courier.Route = peer == section.origin ? .direct : .relay(peer)
     handle(section.record, from: Courier.Peer(key: section.origin, route: route), &node)

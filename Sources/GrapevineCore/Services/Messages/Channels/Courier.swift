@@ -181,18 +181,22 @@ extension Courier {
     return chosen + farRoots.filter { !chosen.contains($0) }
   }
 
-  /// Forwards a push to the other members on its arc.
+  /// Forwards a push to the other members on its arc, and also to the `detour` that leads there.
   mutating func forward(
     _ head: PushHeader,
     _ bytes: Span<UInt8>,
     _ start: WireReader,
+    via detour: MemberKey?,
     _ node: inout LocalNode
   ) {
     guard head.arc != Arc(lower: node.key, upper: node.key),
       Int(head.hops) < max(2, node.configuration.pushHopLimit),
       start.end <= node.configuration.maximumPacketSize
     else { return }
-    let branches = node.branches(after: head)
+    var branches = node.branches(after: head)
+    if let slot = detour.flatMap(node.members.slot(of:)) {
+      branches.append(Trees.Branch(slot: slot, arc: head.arc))
+    }
     guard !branches.isEmpty else { return }
     push(copy(bytes, start.offset..<start.end), along: branches, hops: head.hops + 1, &node)
   }
