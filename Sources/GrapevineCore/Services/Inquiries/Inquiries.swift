@@ -95,7 +95,8 @@ extension Inquiries {
       rank += 1
       if key != node.key, key != requester, key != target { chosen.append(key) }
     }
-    return node.provenRelays.filter { !(chosen + [requester, target]).contains($0) } + chosen
+    let proven = node.provenRelays.filter { !(chosen + [requester, target]).contains($0) }
+    return chosen.count > 1 ? proven + chosen.dropLast(proven.count) : chosen
   }
 
   private mutating func send(
