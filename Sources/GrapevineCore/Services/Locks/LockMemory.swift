@@ -63,12 +63,6 @@ extension LockMemory {
     startTime = max(startTime ?? node.id.generation, generation - min(generation, uptime))
   }
 
-  /// Returns when this node may claim a lock again, without its epochs outrunning the clock.
-  func nextClaimTime(of id: LockID, by key: MemberKey) -> Instant {
-    guard let record = records[id], record.owner == key else { return .zero }
-    return record.promisedAt.advanced(by: .milliseconds(1))
-  }
-
   /// Returns the epoch for a new claim, which exceeds `minimum` and every known epoch.
   ///
   /// The time is the generation plus the uptime; by default, the generation is the start time in
@@ -88,7 +82,10 @@ extension LockMemory {
     }
     guard time < timeLimit else { return min(known, .max - 1) + 1 }
     let epoch = time << shift | keyBits
-    return epoch > known ? epoch : epoch + 1 << shift
+    guard epoch <= known else { return epoch }
+    // Counting on from its own epoch, a node can claim a lock often without outrunning the clock.
+    let isOwn = records[id].map { $0.owner == node.key && $0.promised == known } == true
+    return isOwn ? known + 1 : epoch + 1 << shift
   }
 }
 

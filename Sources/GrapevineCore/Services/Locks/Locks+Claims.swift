@@ -50,7 +50,7 @@ extension Locks {
     guard var claim = claims[id] else { return }
     let (ring, skipsLease) = (claim.ring, Mutation.majorityClaimsWithoutLease.isEnabled)
     let start = skipsLease ? allowedAt : allowedAt(in: ring, now: node.clock)
-    let time = max(start, lost.blockedUntil(id), memory.nextClaimTime(of: id, by: node.key))
+    let time = max(start, lost.blockedUntil(id))
     guard node.clock >= time else {
       suspendClaim(id, until: .never)
       return scheduleTimer(id, at: time)
