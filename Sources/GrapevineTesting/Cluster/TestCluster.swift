@@ -24,7 +24,7 @@ public func withTestCluster<Result>(
   let cluster = TestCluster(configure: configure)
   let result: Swift.Result<Result, any Error>
   do {
-    for _ in 0..<max(0, size) { try await cluster.add() }
+    try await cluster.startNodes(size)
     result = .success(try await body(cluster))
   } catch {
     result = .failure(error)
@@ -83,6 +83,26 @@ extension TestCluster {
   /// - Throws: `NodeError` if the node can't start or join.
   @discardableResult
   public func add(named name: String? = nil) async throws -> Node {
+    let (others, node) = (nodes, try startNode(named: name))
+    try await introduce(node, to: others)
+    state.withLock { state in
+      for program in state.programs { start(program, on: node, &state) }
+    }
+    return node
+  }
+
+  /// Starts the first nodes, which all join one seed before any waits for the others.
+  fileprivate func startNodes(_ count: Int) async throws {
+    var started: [Node] = []
+    for _ in 0..<max(0, count) {
+      let node = try startNode(named: nil)
+      try await introduce(node, to: started.prefix(1))
+      started.append(node)
+    }
+    for (index, node) in started.enumerated() { try await introduce(node, to: started[..<index]) }
+  }
+
+  private func startNode(named name: String?) throws -> Node {
     let number = state.withLock { state in
       state.startCount += 1
       return state.startCount
@@ -93,20 +113,25 @@ extension TestCluster {
     configuration.gossip.interval = .milliseconds(25)
     configuration.gossip.lockGrace = .milliseconds(25)
     configure(&configuration)
-    let (node, others) = (try Node(configuration), nodes)
+    let node = try Node(configuration)
     state.withLock { $0.nodes.append(node) }
-    // Both sides of a join know each other when it returns.
+    return node
+  }
+
+  /// Returns when a node and those of the others that it can reach list each other.
+  private func introduce(_ node: Node, to others: some Sequence<Node>) async throws {
     for other in others where network.connects(node.address, other.address) {
+      // A push is on its way, which costs less than a join.
+      if node.lists(other), !other.lists(node) {
+        _ = try? await other.waitForKeys([], of: node.name, timeout: .milliseconds(25))
+      }
+      guard !node.lists(other) || !other.lists(node) else { continue }
       do {
         try await node.join([other.address.description])
       } catch {
         if other.status == .active { throw error }
       }
     }
-    state.withLock { state in
-      for program in state.programs { start(program, on: node, &state) }
-    }
-    return node
   }
 
   /// Runs `program` in a separate task on each node, including nodes that are added later.
@@ -168,4 +193,10 @@ extension TestCluster {
 
   /// Heals all cuts.
   public func heal() { network.healAll() }
+}
+
+extension Node {
+  fileprivate func lists(_ other: Node) -> Bool {
+    member(named: other.name).map { $0.id == other.id && $0.isLive } == true
+  }
 }
