@@ -8,6 +8,8 @@ struct FeedTable {
 
   var isEmpty: Bool { byKey.isEmpty && byPrefix.isEmpty }
 
+  var prefixCount: Int { byPrefix.values.reduce(0) { $0 + $1.count } }
+
   var all: [ViewFeed] { Array(byKey.values.joined()) + byPrefix.values.flatMap(\.values).joined() }
 
   mutating func add(_ feed: ViewFeed) { change(feed.selection) { $0.append(feed) } }

@@ -71,7 +71,9 @@ extension ViewRouter {
       if snapshot.count > state.largeIndexes[snapshot.member] ?? ViewFeed.spareLimit {
         state.largeIndexes[snapshot.member] = snapshot.count
       }
-      let index = state.indexes[NameKey(name: member)] ?? Locked(PrefixIndex())
+      let index =
+        state.indexes[NameKey(name: member)]
+        ?? Locked(PrefixIndex(expectsMany: state.table.prefixCount > 4 * PrefixIndex.scanLimit))
       state.indexes[NameKey(name: member)] = index
       return index
     }

@@ -34,11 +34,12 @@ package struct PrefixIndex: Sendable {
 
   private var member: MemberID?
   private var version: Version = 0
-  private var searchCount: Int = 0
+  private var searchCount: Int
   /// Sorted lists of keys, each less than half as long as the one before; some keys are deleted.
   private var runs: [[String]] = []
 
-  package init() {}
+  /// Creates an index, which skips the scans if it `expectsMany` searches.
+  package init(expectsMany: Bool = false) { searchCount = expectsMany ? Self.scanLimit : 0 }
 
   /// Returns the live entries whose keys start with `prefix`, in any order.
   ///
