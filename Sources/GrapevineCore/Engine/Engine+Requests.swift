@@ -86,8 +86,10 @@ extension Engine {
   ) -> ReplicationTicket {
     tick(now)
     replication.hurry(networkHealth, &node)
-    let company = needsPeer ? company : nil
-    return queries.replication.begin(version, deadline: deadline, company: company, &node)
+    let company = company
+    defer { ask(queries.replication.advance(company, &node)) }
+    let needed = needsPeer ? company : nil
+    return queries.replication.begin(version, deadline: deadline, company: needed, &node)
   }
 
   var company: ReplicationWaits.Company {

@@ -244,6 +244,9 @@ extension ExchangeCheck {
       let pushes = load.newPushCount * push
       switch input {
       case .start: return 0
+      // A wait for replication asks at once.
+      case .call where kind == .request:
+        return load.replicationWaitCount * InquiryBatch.memberLimit * (1 + relayCount)
       // Local changes are pushed immediately.
       case .call, .update: return kind == .push ? pushes : 0
       case .stream:

@@ -34,16 +34,21 @@ struct ReplicationWaits: Sendable {
     _ node: inout LocalNode
   ) -> ReplicationTicket {
     let ticket = ReplicationTicket(rawValue: node.outbox.nextTicket())
+    let peers = node.livePeers
+    // In a small cluster, a request follows the push to each member. A tree needs a head start.
+    let isSmall = peers.count < InquiryBatch.memberLimit
     let wait = ReplicationWait(
       ticket: ticket,
       version: version,
       deadline: deadline,
-      unconfirmed: node.livePeers,
+      unconfirmed: peers,
       needsPeer: company != nil,
       awaitsJoin: company?.isJoining == true,
       sequence: node.nextSequence(),
-      // Delay the first request, so that the push of the latest change can arrive first.
-      dueAt: min(node.clock.advanced(by: InquiryBatch.pause), deadline)
+      dueAt: isSmall ? node.clock : min(node.clock.advanced(by: InquiryBatch.pause), deadline),
+      backoff: isSmall
+        ? min(InquiryBatch.pause + 2 * node.roundTrip, ReplicationWait.usualBackoff)
+        : ReplicationWait.usualBackoff
     )
     let isBlocked = company.map(wait.isBlocked) == true
     waits.append(wait)
@@ -120,7 +125,7 @@ struct ReplicationWaits: Sendable {
     } else {
       wait.cursor = 0
       wait.dueAt = node.clock.advanced(by: wait.backoff)
-      wait.backoff = min(wait.backoff * 2, max(node.interval, ReplicationWait.initialBackoff))
+      wait.backoff = max(min(wait.backoff * 2, node.interval), ReplicationWait.usualBackoff)
     }
     wait.dueAt = min(wait.dueAt, max(wait.deadline, node.clock.advanced(by: .nanoseconds(1))))
     waits[index] = wait
@@ -187,10 +192,10 @@ struct ReplicationWait: Sendable {
   /// The number of unconfirmed members that have been asked in the current round.
   var cursor = 0
   var dueAt: Instant
-  var backoff = Self.initialBackoff
+  var backoff: TimeAmount
 
-  /// The delay between the first and second round of requests.
-  static let initialBackoff = TimeAmount.milliseconds(50)
+  /// The shortest delay between rounds of requests, except after a round that didn't wait.
+  static let usualBackoff = TimeAmount.milliseconds(50)
 
   func isBlocked(_ company: ReplicationWaits.Company) -> Bool {
     awaitsJoin || needsPeer && company.missesPeers
