@@ -123,7 +123,9 @@ package struct FrameAssembler: Sendable {
   package var messageLimit: Int
   /// The number of complete frames read so far.
   package private(set) var frameCount = 0
-  private var buffer: [UInt8] = []
+  private var header: [UInt8] = []
+  /// The bytes of the current frame's payload that are already in `message`.
+  private var receivedSize: Int = 0
   private var message: [UInt8] = []
   private var continuedKind: FrameKind?
 
@@ -132,7 +134,7 @@ package struct FrameAssembler: Sendable {
   }
 
   /// The number of buffered bytes of the incomplete message.
-  package var bufferedSize: Int { buffer.count + message.count }
+  package var bufferedSize: Int { header.count + message.count }
 
   /// Consumes `bytes` from `offset` up to the end of the next message, and returns that message.
   ///
@@ -142,23 +144,28 @@ package struct FrameAssembler: Sendable {
     _ offset: inout Int
   ) throws(MalformedDatagram) -> (kind: FrameKind, payload: [UInt8])? {
     while offset < bytes.count {
-      fillBuffer(to: FrameKind.headerSize, bytes, &offset)
-      guard buffer.count >= FrameKind.headerSize else { return nil }
-      let isContinued = buffer[0] & FrameKind.continuedFlag != 0
-      guard let kind = FrameKind(rawValue: buffer[0] & ~FrameKind.continuedFlag) else {
+      let headerEnd = min(offset + FrameKind.headerSize - header.count, bytes.count)
+      header.append(exchange(&offset, with: headerEnd)..<headerEnd, of: bytes)
+      guard header.count == FrameKind.headerSize else { return nil }
+      let isContinued = header[0] & FrameKind.continuedFlag != 0
+      guard let kind = FrameKind(rawValue: header[0] & ~FrameKind.continuedFlag) else {
         throw .unknownKind
       }
-      let size = Int(buffer[1]) | Int(buffer[2]) << 8 | Int(buffer[3]) << 16
-      guard size <= FrameKind.payloadLimit, message.count + size <= messageLimit else {
+      let size = Int(header[1]) | Int(header[2]) << 8 | Int(header[3]) << 16
+      let missing = size - receivedSize
+      guard size <= FrameKind.payloadLimit, message.count + missing <= messageLimit else {
         throw .malformed
       }
       guard continuedKind == nil || continuedKind == kind, size > 0 || !isContinued else {
         throw .malformed
       }
-      fillBuffer(to: FrameKind.headerSize + size, bytes, &offset)
-      guard buffer.count == FrameKind.headerSize + size else { return nil }
-      message.append(contentsOf: buffer[FrameKind.headerSize...])
-      buffer.removeAll(keepingCapacity: true)
+      let end = min(offset + missing, bytes.count)
+      receivedSize += end - offset
+      if message.isEmpty, end > offset { message.reserveCapacity(size) }
+      message.append(exchange(&offset, with: end)..<end, of: bytes)
+      guard receivedSize == size else { return nil }
+      header.removeAll(keepingCapacity: true)
+      receivedSize = 0
       frameCount += 1
       continuedKind = isContinued ? kind : nil
       guard isContinued else {
@@ -167,12 +174,5 @@ package struct FrameAssembler: Sendable {
       }
     }
     return nil
-  }
-
-  private mutating func fillBuffer(to size: Int, _ bytes: Span<UInt8>, _ offset: inout Int) {
-    let count = min(size - buffer.count, bytes.count - offset)
-    guard count > 0 else { return }
-    buffer.append(offset..<offset + count, of: bytes)
-    offset += count
   }
 }
