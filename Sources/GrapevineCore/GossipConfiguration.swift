@@ -130,7 +130,8 @@ public struct GossipConfiguration: Sendable, Hashable {
 
   /// The minimum time between two pushes, up to 1 s.
   ///
-  /// Changes made during this time are batched into the next push.
+  /// Changes made during this time are batched into the next push, unless they react to another
+  /// member's change.
   public var pushPause: Duration = .milliseconds(10)
 
   /// The phi at which an observer probes a silent member, 1 to 64.

@@ -11,6 +11,8 @@ package final class DatagramOutbox {
   /// A larger arena is freed, so that a rare large batch doesn't hold on to memory.
   private static let retainedCapacityLimit = 256 * 1_024
 
+  /// Whether the datagrams may form ``Trains``.
+  @exclusivity(unchecked) package var allowsTrains: Bool = false
   /// The bytes of all datagrams, back to back.
   @exclusivity(unchecked) private var arena: [UInt8] = []
   /// The buffer that `rewrite` writes the new datagrams to.
@@ -20,8 +22,15 @@ package final class DatagramOutbox {
   private let vectors: UnsafeMutablePointer<iovec>
   private let addresses: UnsafeMutablePointer<sockaddr_in6>
   private let messages: UnsafeMutableBufferPointer<grapevine_message>
+  private let controls: UnsafeMutablePointer<TrainControl<UInt16>>
+  @exclusivity(unchecked) private var trains: Trains = Trains()
 
   package init() {
+    var control = TrainControl<UInt16>()
+    control.header.cmsg_len = MemoryLayout<TrainControl<UInt16>>.size
+    (control.header.cmsg_level, control.header.cmsg_type) = (TrainOption.level, TrainOption.send)
+    controls = .allocate(capacity: Self.batchSize)
+    controls.initialize(repeating: control, count: Self.batchSize)
     vectors = .allocate(capacity: Self.batchSize)
     addresses = .allocate(capacity: Self.batchSize)
     messages = .allocate(capacity: Self.batchSize)
@@ -29,14 +38,14 @@ package final class DatagramOutbox {
     addresses.initialize(repeating: sockaddr_in6(), count: Self.batchSize)
     for index in 0..<Self.batchSize {
       var message = grapevine_message()
-      message.header.msg_iov = vectors + index
-      message.header.msg_iovlen = 1
+      message.header.msg_control = UnsafeMutableRawPointer(controls + index)
       message.header.msg_name = UnsafeMutableRawPointer(addresses + index)
       messages.initializeElement(at: index, to: message)
     }
   }
 
   deinit {
+    controls.deallocate()
     messages.deallocate()
     addresses.deallocate()
     vectors.deallocate()
@@ -91,11 +100,12 @@ extension DatagramOutbox {
       return
     }
     arena.withUnsafeMutableBufferPointer { bytes in
-      var first = 0
-      while first < entries.count {
-        let count = min(Self.batchSize, entries.count - first)
-        fillVectors(first..<first + count, bytes, socket)
-        first += sendBatch(count, through: socket, &metrics)
+      for first in stride(from: 0, to: entries.count, by: Self.batchSize) {
+        fillMessages(entries.indices[first...].prefix(Self.batchSize), bytes, socket)
+        var sent: Int = 0
+        while sent < trains.all.count {
+          sent += send(sent..<trains.all.count, through: socket, &metrics)
+        }
       }
     }
     removeAll()
@@ -116,54 +126,84 @@ extension DatagramOutbox {
     arena.removeAll(keepingCapacity: arena.capacity <= Self.retainedCapacityLimit)
   }
 
-  private func fillVectors(
+  /// Prepares one message for each train of the datagrams in `range`.
+  private func fillMessages(
     _ range: Range<Int>,
     _ bytes: UnsafeMutableBufferPointer<UInt8>,
     _ socket: DatagramSocket
   ) {
-    var start = range.lowerBound == 0 ? 0 : entries[range.lowerBound - 1].end
-    for (slot, index) in range.enumerated() {
-      let entry = entries[index]
-      vectors[slot].iov_base = bytes.baseAddress.map { UnsafeMutableRawPointer($0 + start) }
-      vectors[slot].iov_len = entry.end - start
+    func start(of index: Int) -> Int { index == 0 ? 0 : entries[index - 1].end }
+    let mayJoin = allowsTrains && socket.sendsTrains
+    trains.removeAll()
+    for index in range {
+      let (destination, end) = entries[index]
+      trains.add(size: end - start(of: index), to: destination, mayJoin: mayJoin)
+    }
+    var vector = vectors
+    for (slot, train) in trains.all.enumerated() {
+      controls[slot].size = UInt16(truncatingIfNeeded: train.size)
+      setVectors(vector, count: train.count, of: slot)
       messages[slot].header.msg_namelen =
-        entry.destination.write(to: addresses + slot, isIPv6: socket.isIPv6)
-      start = entry.end
+        train.destination.write(to: addresses + slot, isIPv6: socket.isIPv6)
+      vector += train.count
+    }
+    for (index, place) in zip(range, trains.places) {
+      messages[place.train].header.msg_iov[place.index] = iovec(
+        iov_base: bytes.baseAddress.map { UnsafeMutableRawPointer($0 + start(of: index)) },
+        iov_len: entries[index].end - start(of: index)
+      )
     }
   }
 
-  /// Sends up to `count` prepared messages in one system call; returns how many were sent or
-  /// dropped.
-  private func sendBatch(
-    _ count: Int,
+  private func setVectors(_ first: UnsafeMutablePointer<iovec>, count: Int, of slot: Int) {
+    (messages[slot].header.msg_iov, messages[slot].header.msg_iovlen) = (first, count)
+    messages[slot].header.msg_controllen = count > 1 ? MemoryLayout<TrainControl<UInt16>>.stride : 0
+  }
+
+  /// Sends prepared messages in one system call; returns how many were sent or dropped.
+  private func send(
+    _ slots: Range<Int>,
     through socket: DatagramSocket,
     _ metrics: inout TransportMetrics
   ) -> Int {
+    let batch = UnsafeMutableBufferPointer(rebasing: messages[slots])
     do {
-      let batch = UnsafeMutableBufferPointer(rebasing: messages[..<count])
       if let sent = try System.send(socket.descriptor, batch) { return sent }
-      metrics.sendsBufferFull += count
-      return count
+      metrics.sendsBufferFull += batch.reduce(0) { $0 + $1.header.msg_iovlen }
+      return batch.count
     } catch {
-      // The error applies only to the first datagram; the next call retries the rest.
+      // The error applies only to the first message; the next call retries the rest.
+      let (slot, first) = (slots.lowerBound, batch[0].header)
+      guard first.msg_iovlen == 1 else {
+        // The device or the path may take single datagrams.
+        for index in 0..<first.msg_iovlen {
+          setVectors(first.msg_iov + index, count: 1, of: slot)
+          _ = send(slot..<slot + 1, through: socket, &metrics)
+        }
+        return 1
+      }
       metrics.countFailedSend(error)
       socket.recordFailedSend(error)
-      if error.code == EMSGSIZE { sendInFragments(through: socket, &metrics) }
+      if error.code == EMSGSIZE { sendInFragments(slot, through: socket, &metrics) }
       return 1
     }
   }
 
-  /// Resends the first message, which exceeds the path MTU, with fragmentation allowed.
+  /// Resends a message, which exceeds the path MTU, with fragmentation allowed.
   ///
   /// The retry is worthwhile because some networks deliver fragments.
-  private func sendInFragments(through socket: DatagramSocket, _ metrics: inout TransportMetrics) {
+  private func sendInFragments(
+    _ slot: Int,
+    through socket: DatagramSocket,
+    _ metrics: inout TransportMetrics
+  ) {
     socket.setMayFragment(true)
     defer { socket.setMayFragment(false) }
     do {
-      let first = UnsafeMutableBufferPointer(rebasing: messages[..<1])
-      if try System.send(socket.descriptor, first) == nil { metrics.sendsBufferFull += 1 }
+      let message = UnsafeMutableBufferPointer(rebasing: messages[slot...slot])
+      if try System.send(socket.descriptor, message) == nil { metrics.sendsBufferFull += 1 }
     } catch {
-      // `sendBatch` has already counted this datagram as too large.
+      // The caller has already counted this datagram as too large.
       if error.code != EMSGSIZE { metrics.countFailedSend(error) }
     }
   }

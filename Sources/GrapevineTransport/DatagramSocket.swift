@@ -13,6 +13,8 @@ package final class DatagramSocket: Sendable {
   let substitute: (any SubstituteDatagrams)?
   /// Whether the socket expects addresses in IPv6 form.
   let isIPv6: Bool
+  /// Whether the kernel can send ``Trains``; an older one would send each as a single datagram.
+  let sendsTrains: Bool
   /// The address that the socket is bound to; the port is never zero.
   package let boundEndpoint: Endpoint
   /// Whether sending has failed with `EPIPE`.
@@ -42,6 +44,9 @@ package final class DatagramSocket: Sendable {
     if old != nil { try System.setOption(descriptor, SOL_SOCKET, SO_REUSEADDR, to: 0) }
     boundEndpoint = try System.boundEndpoint(of: descriptor)
     isIPv6 = endpoint.isIPv6
+    sendsTrains = Self.knowsTrains(descriptor)
+    // An adopted socket doesn't get this option, because another program may inherit it.
+    try? System.setOption(descriptor, TrainOption.level, TrainOption.receive, to: 1)
     substitute = nil
     self.descriptor = descriptor
     setMayFragment(false)
@@ -55,6 +60,7 @@ package final class DatagramSocket: Sendable {
     self.substitute = substitute
     self.descriptor = descriptor
     boundEndpoint = endpoint
+    sendsTrains = false
     isIPv6 = endpoint.isIPv6
   }
 
@@ -64,9 +70,14 @@ package final class DatagramSocket: Sendable {
     boundEndpoint = try System.boundEndpoint(of: descriptor)
     isIPv6 = try System.option(descriptor, SOL_SOCKET, SO_DOMAIN) == AF_INET6
     Self.enlargeBuffers(of: descriptor, isIPv6: isIPv6)
+    sendsTrains = Self.knowsTrains(descriptor)
     substitute = nil
     self.descriptor = descriptor
     setMayFragment(false)
+  }
+
+  private static func knowsTrains(_ descriptor: borrowing Descriptor) -> Bool {
+    (try? System.option(descriptor, TrainOption.level, TrainOption.send)) != nil
   }
 
   /// Enlarges the socket's kernel buffers, but never shrinks them.

@@ -1,4 +1,5 @@
 import TestSupport
+import CGrapevineLinux
 import Glibc
 import GrapevineCore
 import GrapevineTransport
@@ -12,6 +13,7 @@ import Testing
     to destination: Endpoint
   ) -> TransportMetrics {
     let outbox = DatagramOutbox()
+    outbox.allowsTrains = true
     for payload in payloads {
       let hasAppended = outbox.append {
         $0 += payload
@@ -54,6 +56,50 @@ import Testing
     let received = try receiveAll(from: receiver)
     #expect(received.map(\.bytes) == payloads)
     #expect(received.allSatisfy { $0.source == sender.boundEndpoint })
+  }
+
+  @Test(arguments: loopbacks)
+  func `Large datagrams to several receivers arrive one by one, and in order`(_ address: Endpoint)
+    throws
+  {
+    let sender = try DatagramSocket(bind: address)
+    let receivers = try (0..<2).map { _ in try DatagramSocket(bind: address) }
+    let sizes =
+      [1_400, 1_400, 1_400, 0, 1_400, 700, 1_400, 1_401] + repeatElement(1_100, count: 30)
+    let payloads = sizes.enumerated().map { [UInt8](repeating: UInt8($0), count: $1) }
+    let outbox = DatagramOutbox()
+    outbox.allowsTrains = true
+    for payload in payloads {
+      for receiver in receivers {
+        _ = outbox.append {
+          $0 += payload
+          return receiver.boundEndpoint
+        }
+      }
+    }
+    var metrics = TransportMetrics()
+    outbox.send(through: sender, counting: &metrics)
+    #expect(metrics == TransportMetrics())
+    for receiver in receivers { #expect(try receiveAll(from: receiver).map(\.bytes) == payloads) }
+  }
+
+  @Test func `Datagrams that the kernel refuses as a train are sent singly`() throws {
+    let raw = socket(AF_INET, CInt(SOCK_DGRAM.rawValue), 0)
+    var (address, isOn) = (sockaddr(), CInt(1))
+    address.sa_family = sa_family_t(AF_INET)
+    // The kernel segments nothing without checksums, as for a device that can't compute them.
+    try #require(
+      bind(raw, &address, 16) == 0 && setsockopt(raw, SOL_SOCKET, SO_NO_CHECK, &isOn, 4) == 0
+    )
+    let receiver = try DatagramSocket(bind: Endpoint(ipv4: 0x7F00_0001, port: 0))
+    let payloads = (0..<5).map { [UInt8](repeating: $0, count: 1_400) }
+    let metrics = send(
+      payloads,
+      from: try DatagramSocket(adopting: raw),
+      to: receiver.boundEndpoint
+    )
+    #expect(metrics == TransportMetrics())
+    #expect(try receiveAll(from: receiver).map(\.bytes) == payloads)
   }
 
   @Test(arguments: loopbacks)

@@ -74,6 +74,7 @@ extension EngineDriver.State {
     while let action = engine.nextStreamAction() { actions.append(action) }
     guard hasDatagrams else { return work }
     let outbox = outbox()
+    outbox.allowsTrains = engine.allowsTrains
     work.hasMorePackets = true
     while outbox.count < DatagramOutbox.batchSize {
       let hasAppended = outbox.append { bytes in

@@ -28,11 +28,15 @@ extension Engine {
     mutating get { (node.ownVersion, !node.outbox.packets.isEmpty) }
   }
 
+  /// Whether the waiting datagrams may pass through the kernel in trains; other ones go singly.
+  package var allowsTrains: Bool { mutating get { node.outbox.allowsTrains } }
+
   /// Appends the next datagram to `buffer` and returns its destination, or nil if none is left.
   package mutating func nextDatagram(into buffer: inout [UInt8]) -> Endpoint? {
     let start = buffer.count
     node.metrics.packetsDiscarded = node.outbox.packets.droppedCount
     guard let endpoint = node.outbox.packets.next(into: &buffer) else { return nil }
+    if node.outbox.packets.isEmpty { node.outbox.allowsTrains = false }
     node.metrics.packetsOut += 1
     node.metrics.packetBytesOut += buffer.count - start
     return endpoint

@@ -93,6 +93,7 @@ extension Replication {
       var size = section.state?.entries.count ?? 0
       if case .piece(let piece) = section.signal { size = piece.totalSize }
       writes.recordChange(size: size, now: node.clock)
+      node.outbox.arrivals.record(at: node.clock)
       hints.add(
         section.key,
         writes.cleanRun.isLong(node) ? .cleanPush : .push,

@@ -11,6 +11,9 @@ package struct Outbox: Sendable {
   var reportsDetails = false
   package internal(set) var metrics = GossipMetrics()
   package internal(set) var detections = DetectionCounts()
+  var arrivals: Arrivals = Arrivals()
+  /// Whether the queued packets include segments that the kernel may join for their way.
+  var allowsTrains: Bool = false
   private var lastTicket: UInt64 = 0
 
   init(_ configuration: GossipConfiguration) {

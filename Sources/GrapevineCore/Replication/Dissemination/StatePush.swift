@@ -18,6 +18,7 @@ struct StatePush: Sendable {
   private var preview: PreviewPush = PreviewPush()
   private var flushAt: Instant = .never
   private var lastFlushAt: Instant?
+  private var chain: Chain = Chain()
   /// Loses a token for each change in the cluster, and gains as many as a quiet cluster may have.
   private var quietness: TokenBucket
   /// When this node last pushed or received a change.
@@ -68,7 +69,11 @@ struct StatePush: Sendable {
   mutating func add(since base: Version, isUrgent: Bool, _ trees: Trees, _ node: inout LocalNode) {
     self.base = min(self.base ?? base, base)
     self.isUrgent = self.isUrgent || isUrgent
-    var pause = TimeAmount(node.configuration.pushPause)
+    var pause = chain.addStep(
+      pause: TimeAmount(node.configuration.pushPause),
+      since: lastFlushAt,
+      node
+    )
     if !self.isUrgent, trees.link == .full { pause = max(pause, Self.uploadPause) }
     flushAt = min(flushAt, lastFlushAt?.advanced(by: pause) ?? node.clock)
     if flushAt <= node.clock { flush(trees, &node) }
@@ -135,6 +140,7 @@ struct StatePush: Sendable {
     // A wide tree loads this node's link as much as a larger change on an ordinary tree.
     let weight = trees.cost(ofSharing: size, node) / node.configuration.pushFanout
     recordChange(size: max(size, weight), now: node.clock)
+    let isDirect = isAwaited || isQuiet || chain.isLong && trees.link == .free
     for packet in packets {
       if isUrgent {
         trees.start(packet, count: packets.count > 1 ? 1 : trees.network.treeCount(node), &node)
@@ -142,7 +148,7 @@ struct StatePush: Sendable {
         collector.shareOnce(packet, trees, &node)
         submissions.end()
       } else {
-        submit(packet, since: base, isDirect: isAwaited || isQuiet, trees, &node)
+        submit(packet, since: base, isDirect: isDirect, trees, &node)
       }
     }
     guard isQuiet, !isUrgent, !node.prefersContacts, size < Self.bytesPerChange,

@@ -85,6 +85,7 @@ extension Messaging {
       courier.metrics.broadcastsMissed = min(courier.metrics.broadcastsMissed + count, 1 << 62)
       node.emit(.message(.missed(count, topic: header.topic, sender: header.sender)))
     }
+    if header.isBroadcast, !output.messages.isEmpty { node.outbox.arrivals.record(at: node.clock) }
     for index in output.messages.indices {
       let (bytes, preamble, time) = exchange(&output.messages[index], with: ([], [], .zero))
       guard !header.isBroadcast else {

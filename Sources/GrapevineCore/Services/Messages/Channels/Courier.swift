@@ -30,6 +30,8 @@ struct Courier: Sendable {
   var streamOpenedAt: [MemberKey: Instant] = [:]
   /// Until when calls and responses wait to share packets, and the channels that hold some.
   var batch: (endsAt: Instant, channels: [ChannelID]) = (.zero, [])
+  /// The time from which segments may travel in trains again, since a path may drop only those.
+  private var trainsResumeAt: Instant = .zero
 
   /// The longest time for which a batch delays a message.
   static var batchLimit: TimeAmount { .milliseconds(2) }
@@ -42,6 +44,11 @@ struct Courier: Sendable {
 
   mutating func recordReply(from peer: Peer) {
     indirectRoutes[peer.key] = peer.route == .direct ? nil : peer.route
+  }
+
+  /// Sends packets singly for a while, because a repair is due.
+  mutating func recordRepair(_ node: inout LocalNode) {
+    (trainsResumeAt, node.outbox.allowsTrains) = (node.clock + .seconds(10), false)
   }
 
   mutating func forget(_ key: MemberKey) {
@@ -227,6 +234,7 @@ extension Courier {
     _ node: inout LocalNode
   ) {
     guard Self.hasPacketCapacity(&node) else { return }
+    node.outbox.allowsTrains = node.clock >= trainsResumeAt
     for branch in branches {
       metrics.packetsOut += 1
       node.send(.push, to: node.members.endpoint(inSlot: branch.slot)) { bytes in

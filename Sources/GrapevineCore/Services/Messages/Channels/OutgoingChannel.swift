@@ -10,8 +10,13 @@ struct OutgoingChannel: Sendable, ScheduledChannel {
   private var sendAt = Instant.never
   /// The time at which the rate limit lets this channel send again.
   private var rateLimitedUntil = Instant.zero
+  /// When the last segment left that had all waiting broadcasts.
+  private var drainedAt: Instant?
   /// The time until which a partly filled packet waits for more messages.
   private var coalesceUntil = Instant.zero
+  private var chain: Chain = Chain()
+  /// When the last call of several packets was added.
+  private var largeCallAt: Instant?
   /// The time until which another message belongs to the same burst.
   private var burstEndsAt: Instant = .zero
   /// When the channel last became non-empty, or its target last acknowledged new bytes.
@@ -20,6 +25,8 @@ struct OutgoingChannel: Sendable, ScheduledChannel {
   private static var coalescingDelay: TimeAmount { .milliseconds(5) }
   /// The longest time between two messages of a burst; it is shorter than a round trip.
   private static var burstGap: TimeAmount { .nanoseconds(40_000) }
+  /// The size from which a call costs much less on a stream than in packets.
+  private static var largeCallSize: Int { 8_192 }
   /// How long an empty unicast channel is kept.
   ///
   /// Reusing a channel is cheaper than creating one, because the receiver has to remember every
@@ -53,8 +60,11 @@ extension OutgoingChannel {
     if channel.messageCount == 0 { lastActiveAt = node.clock }
     if let term {
       channel.calls.append(bytes, term, now: node.clock)
+      if bytes.count > Self.largeCallSize { prepareStream(&courier, &node) }
     } else {
       channel.log.append(bytes, at: node.clock)
+      let pause = chain.addStep(pause: Self.coalescingDelay, since: drainedAt, node)
+      coalesceUntil = min(coalesceUntil, drainedAt?.advanced(by: pause) ?? .zero)
     }
     let isBurst = node.clock < exchange(&burstEndsAt, with: node.clock.advanced(by: Self.burstGap))
     if node.clock < courier.batch.endsAt, target != .everyone {
@@ -66,6 +76,14 @@ extension OutgoingChannel {
     } else {
       send(&courier, &node)
     }
+  }
+
+  /// Opens a stream if large calls follow each other, because a single one isn't worth a handshake.
+  private mutating func prepareStream(_ courier: inout Courier, _ node: inout LocalNode) {
+    guard let previous = exchange(&largeCallAt, with: node.clock), let member = target.member,
+      node.clock.since(previous) < Courier.streamLinger, courier.peer(member).route == .direct
+    else { return }
+    courier.openStream(to: member, &node)
   }
 
   /// Returns nil if a broadcast needn't wait for receivers, and otherwise when to check again.
@@ -154,8 +172,8 @@ extension OutgoingChannel {
     _ node: inout LocalNode
   ) -> Bool {
     let peer = courier.chooseRoute(to: key, for: unsentSize, &node)
-    // A receiver buffers up to four windows of segments while a lost packet is being repaired.
-    let window = node.configuration.messages.window * (peer.route == .stream ? 4 : 1)
+    let count = peer.route == .stream ? Reassembly.windowCount : 1
+    let window = count * node.configuration.messages.window
     guard transmitter.sent < transmitter.acknowledged(by: { _ in true }) + UInt64(window) else {
       return false
     }
@@ -191,8 +209,7 @@ extension OutgoingChannel {
       sendAt = coalesceUntil
       return false
     }
-    guard unsent.lowerBound < audience.acknowledged + UInt64(node.configuration.messages.window)
-    else { return false }
+    guard unsent.lowerBound < audience.acknowledged + audience.window else { return false }
     guard !audience.indices.isEmpty || courier.paths[.everyone].window.hasCapacity else {
       // No reply will open the window, so skip the send. Repairs will serve any member that
       // appears.
@@ -206,7 +223,9 @@ extension OutgoingChannel {
     let isFirst = unsent.lowerBound == 0
     let pollTargets = courier.broadcast(segment, to: audience, isFirst: isFirst, &node)
     transmitter.recordSent(upTo: end, at: node.clock)
-    if end == unsent.upperBound { coalesceUntil = node.clock.advanced(by: Self.coalescingDelay) }
+    if end == unsent.upperBound {
+      (drainedAt, coalesceUntil) = (node.clock, node.clock.advanced(by: Self.coalescingDelay))
+    }
     for key in pollTargets { transmitter.pollNow(key, channel, &courier, &node) }
     return true
   }

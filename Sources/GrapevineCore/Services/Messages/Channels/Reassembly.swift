@@ -20,6 +20,8 @@ struct Reassembly: Sendable {
   /// When the first byte of the latest message arrived.
   private(set) var startedAt: Instant = .zero
 
+  /// The number of windows that a receiver buffers while a lost packet is being repaired.
+  static var windowCount: Int { 4 }
   private static var segmentLimit: Int { 1_024 }
 
   /// The memory that this buffer will use once the current message is complete, in bytes.

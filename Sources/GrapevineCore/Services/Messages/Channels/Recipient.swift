@@ -165,6 +165,7 @@ extension Recipient {
     let retained = min(max(channel.log.first.offset, position), end)..<end
     gaps = gaps.map { $0.clamped(to: retained) }.filter { !$0.isEmpty }
     guard !gaps.isEmpty else { return false }
+    courier.recordRepair(&node)
     let (peer, size) = repairRoute(avoidsStream: avoidsStream, &courier, &node)
     let isShared = isLead && peer.route == .direct
     let limit = isShared ? 2 * node.configuration.messages.window / size : node.configuration.burst

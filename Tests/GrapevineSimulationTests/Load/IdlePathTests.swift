@@ -1,0 +1,81 @@
+import GrapevineCore
+import GrapevineSimulation
+import TestSupport
+import Testing
+
+/// Tests that an idle path has no fixed pause, on a network whose trips take 1 ms.
+@Suite(.computing) struct IdlePathTests {
+  private func formed(_ size: Int) throws -> Simulation {
+    let simulation = Simulation.cluster(size, seed: 1)
+    try simulation.run(for: .seconds(5))
+    return simulation
+  }
+
+  private func step(_ number: Int, by node: Int, isWrite: Bool, in simulation: Simulation) {
+    simulation.mutate(node) { engine, now in
+      if isWrite {
+        _ = try? engine.update([.set("step", to: "\(number)")], now: now)
+      } else {
+        try? engine.broadcast([0], on: "step", now: now)
+      }
+    }
+  }
+
+  @Test(arguments: [true, false], [2, 3])
+  func `a chain of 100 steps takes a trip for each`(isWrite: Bool, length: Int) throws {
+    let simulation = try formed(6)
+    var count: Int = 1
+    simulation.eventHandler = { [unowned simulation] observed in
+      switch observed.event {
+      case .member(.keySet), .message(.broadcast):
+        guard count < 100, observed.node == count % length else { return }
+        count += 1
+        simulation.schedule(at: observed.time + .microseconds(100)) {
+          step(count, by: observed.node, isWrite: isWrite, in: $0)
+        }
+      default: break
+      }
+    }
+    step(1, by: 0, isWrite: isWrite, in: simulation)
+    try simulation.run(for: .milliseconds(115))
+    #expect(count == 100)
+  }
+
+  @Test(arguments: [true, false])
+  func `a burst shares its packets`(isWrite: Bool) throws {
+    let counts = try [2, 8].map { length in
+      let simulation = try formed(8)
+      let before = simulation.sum(\.packetsOut)
+      for number in 0..<10 * length {
+        step(number, by: 0, isWrite: isWrite, in: simulation)
+        try simulation.run(for: (number + 1) % length == 0 ? .milliseconds(500) : .microseconds(10))
+      }
+      return simulation.sum(\.packetsOut) - before
+    }
+    #expect(counts[1] * 10 <= counts[0] * 11)
+  }
+
+  @Test func `a confirmed write takes one round trip`() throws {
+    let simulation = try formed(3)
+    let version = try simulation.set(0, "key", "value")
+    simulation.mutate(0) { _ = $0.beginReplicationWait(upTo: version, deadline: .never, now: $1) }
+    try simulation.run(for: .microseconds(2_100))
+    #expect(simulation.engine(at: 0).pendingReplicationWaits.isEmpty)
+  }
+
+  @Test func `a broadcast of 1 MiB takes five round trips on a long path`() throws {
+    let simulation = try formed(8)
+    simulation.conditions.latency = .fixed(.milliseconds(10))
+    var count: Int = 0
+    simulation.eventHandler = { if case .message(.broadcast) = $0.event { count += 1 } }
+    for _ in 0..<6 {
+      try simulation.run(for: .seconds(1))
+      count = 0
+      try simulation.mutate(0) {
+        try $0.broadcast(Array(repeating: 1, count: 1 << 20), on: "t", now: $1)
+      }
+    }
+    try simulation.run(for: .milliseconds(111))
+    #expect(count == 8)
+  }
+}
