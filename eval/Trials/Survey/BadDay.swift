@@ -40,7 +40,7 @@ package struct BadDay: Sendable, Hashable {
     hasRollout = random.chance(1, outOf: 4)
     largeSize = 70_000 + random.index(min(970_000, 8_000_000 / cluster.size))
     guard random.chance(4, outOf: 5) else {
-      if random.chance(1, outOf: 2) { hubCount = min(1 + random.index(3), cluster.size - 2) }
+      if cluster.seed.isMultiple(of: 4) { hubCount = min(1 + random.index(3), cluster.size - 2) }
       return
     }
     let common = random.chance(1, outOf: 2) ? drawFault() : nil
