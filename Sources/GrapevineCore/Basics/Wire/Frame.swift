@@ -161,7 +161,6 @@ package struct FrameAssembler: Sendable {
       }
       let end = min(offset + missing, bytes.count)
       receivedSize += end - offset
-      if message.isEmpty, end > offset { message.reserveCapacity(size) }
       message.append(exchange(&offset, with: end)..<end, of: bytes)
       guard receivedSize == size else { return nil }
       header.removeAll(keepingCapacity: true)
