@@ -12,13 +12,8 @@ import Testing
   }
 
   private func step(_ number: Int, by node: Int, isWrite: Bool, in simulation: Simulation) {
-    simulation.mutate(node) { engine, now in
-      if isWrite {
-        _ = try? engine.update([.set("step", to: "\(number)")], now: now)
-      } else {
-        try? engine.broadcast([0], on: "step", now: now)
-      }
-    }
+    guard !isWrite else { return _ = try? simulation.set(node, "step", "\(number)") }
+    simulation.mutate(node) { try? $0.broadcast([0], on: "step", now: $1) }
   }
 
   @Test(arguments: [true, false], [2, 3])

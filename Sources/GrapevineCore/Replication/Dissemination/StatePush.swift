@@ -140,7 +140,7 @@ struct StatePush: Sendable {
     // A wide tree loads this node's link as much as a larger change on an ordinary tree.
     let weight = trees.cost(ofSharing: size, node) / node.configuration.pushFanout
     recordChange(size: max(size, weight), now: node.clock)
-    let isDirect = isAwaited || isQuiet || chain.isLong && trees.link == .free
+    let isDirect = isAwaited || isQuiet || chain.isCertain && trees.link == .free
     for packet in packets {
       if isUrgent {
         trees.start(packet, count: packets.count > 1 ? 1 : trees.network.treeCount(node), &node)
