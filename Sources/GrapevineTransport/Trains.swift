@@ -53,8 +53,8 @@ struct TrainControl<Size: FixedWidthInteger> {
 /// The socket options and control messages for trains, which Linux has had since 4.18 and 5.0.
 enum TrainOption {
   static var level: CInt { CInt(IPPROTO_UDP) }
-  /// `UDP_SEGMENT`
+  /// The kernel's `UDP_SEGMENT`.
   static var send: CInt { 103 }
-  /// `UDP_GRO`
+  /// The kernel's `UDP_GRO`.
   static var receive: CInt { 104 }
 }

@@ -32,9 +32,8 @@ import Testing
       deadline: .never,
       now: pump.now
     )
-    pump.settle()
     #expect(Self.outcomes(pump) == [:])
-    pump.run(for: .milliseconds(10))
+    pump.settle()
     #expect(Self.outcomes(pump) == [ticket: []])
     #expect(pump.engines[0].metrics.requestsOut == 5 && pump.engines[0].metrics.repliesIn == 5)
     #expect(pump.engines[1].metrics.requestsIn == 1)
@@ -63,6 +62,7 @@ import Testing
     pump.isStreamLost = { $0 == 2 || $1 == 2 }
     try pump.set(0, "key", "value")
     let ticket = pump.engines[0].beginReplicationWait(upTo: 1, deadline: .never, now: pump.now)
+    pump.settle()
     pump.run(for: .seconds(1))
     #expect(pump.packets(.request).filter { $0.to == 2 }.count > 2)
     #expect(pump.packets(.request).filter { $0.to == 1 }.count == 1)
