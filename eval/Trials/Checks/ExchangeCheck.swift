@@ -185,7 +185,7 @@ extension ExchangeCheck {
     ///
     /// Each observer may get two heartbeats, one scheduled and one early, and so may one random
     /// member. After a mass failure, one more heartbeat goes to a member that has been heard from
-    /// since. The last one goes to an unreachable member or a seed address.
+    /// since. One goes to a relay, and the last to an unreachable member or a seed address.
     let heartbeats: Int
     let observerCount: Int
     let interval: TimeAmount
@@ -204,7 +204,7 @@ extension ExchangeCheck {
       challenges = configuration.verificationLimit
       relays = configuration.verificationLimit * configuration.relayCount
       relayCount = configuration.relayCount
-      heartbeats = 2 * configuration.observerCount + 4
+      heartbeats = 2 * configuration.observerCount + 5
       observerCount = configuration.observerCount
       interval = TimeAmount(configuration.interval)
       pushLimit = configuration.pushLimit
