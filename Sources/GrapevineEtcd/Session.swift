@@ -183,7 +183,7 @@
     /// If all attempts fail, the lease expires in etcd. Each endpoint that has already failed saves
     /// an attempt, so that an outage hardly delays a stop.
     private func revoke(_ lease: Lease, skipping failedCount: Int = 0) async {
-      for _ in 0...configuration.endpoints.count - failedCount where !Task.isCancelled {
+      for _ in 0...max(0, configuration.endpoints.count - failedCount) where !Task.isCancelled {
         do {
           return try await client.send(.revokeLease(lease.id))
         } catch {
