@@ -10,16 +10,11 @@ struct Audience {
   private(set) var leaves: [MemberKey] = []
   /// The lowest offset that the recipients in `indices` have acknowledged.
   private(set) var acknowledged: UInt64
-  /// How far the sender may run ahead of that offset.
-  private(set) var window: UInt64
 
   /// The maximum lengths of `excluded` and `leaves`.
   ///
   /// Each listed member costs one or two extra copies per segment.
   private static var limits: (excluded: Int, leaves: Int) { (64, 8) }
-
-  /// The round trip for each `messages.window` that may be under way.
-  private static var windowTime: TimeAmount { .milliseconds(4) }
 
   /// Selects the audience from the recipients, and leaves out any that lag.
   init(
@@ -27,7 +22,7 @@ struct Audience {
     in zones: [Circle],
     own: String?,
     sent: UInt64,
-    window least: UInt64,
+    window: UInt64,
     pollInterval: TimeAmount,
     isLinkFull: Bool,
     at now: Instant
@@ -37,8 +32,6 @@ struct Audience {
     var awaited = live.filter { !recipients[$0].isStalled(pollInterval: pollInterval, at: now) }
     // If every recipient is stalled, the problem is local, so keep waiting for them.
     if awaited.isEmpty { awaited = live }
-    let window = Self.window(atLeast: least, for: awaited, in: recipients, at: now)
-    self.window = window
     func lead(of indices: [Int]) -> UInt64 {
       var positions = indices.map { recipients[$0].position }
       if positions.contains(where: { $0 + window / 2 < sent }) { positions.sort() }
@@ -72,22 +65,6 @@ struct Audience {
     indices = awaited.filter { !recipients[$0].lag.isLagging(at: now) }
     acknowledged =
       indices.map { recipients[$0].position }.min() ?? (awaited.isEmpty ? sent : leadingOffset)
-  }
-
-  /// Returns a window that grows with the distance of the members that keep up.
-  ///
-  /// On a short path, a larger one would only overflow their sockets' buffers.
-  private static func window(
-    atLeast least: UInt64,
-    for awaited: [Int],
-    in recipients: [Recipient],
-    at now: Instant
-  ) -> UInt64 {
-    let distance = awaited.reduce(TimeAmount.zero) { longest, index in
-      let time = recipients[index].roundTrip.shortest
-      return time == .max || recipients[index].lag.isLagging(at: now) ? longest : max(longest, time)
-    }
-    return least * min(max(distance / Self.windowTime, 1), UInt64(Reassembly.windowCount))
   }
 
   /// Returns whether most members of a zone lag, or are later than its distance explains.

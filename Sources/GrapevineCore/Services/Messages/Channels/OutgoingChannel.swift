@@ -209,7 +209,8 @@ extension OutgoingChannel {
       sendAt = coalesceUntil
       return false
     }
-    guard unsent.lowerBound < audience.acknowledged + audience.window else { return false }
+    guard unsent.lowerBound < audience.acknowledged + UInt64(node.configuration.messages.window)
+    else { return false }
     guard !audience.indices.isEmpty || courier.paths[.everyone].window.hasCapacity else {
       // No reply will open the window, so skip the send. Repairs will serve any member that
       // appears.
