@@ -6,7 +6,7 @@ import GrapevineCore
 /// handlers took most of it. Still more now time out, one after the other. Long polls, slow
 /// requests, stuck keys and a stalled database all lack one of them.
 ///
-/// The third fact is enough if many handlers run, and are cancelled at their timeouts.
+/// The third fact is enough if the handlers fill all places, and are cancelled at their timeouts.
 /// Their queries may go on, so the handlers that take their places would lengthen the queue.
 struct PoolEvidence: Sendable {
   /// The concurrency of the last handler that showed the first fact.
@@ -18,8 +18,6 @@ struct PoolEvidence: Sendable {
   private var lastQuickStart: Instant = .zero
 
   private static var timeoutThreshold: Int { 4 }
-  /// The number of cancelled handlers that count as many, unless the stated limit is lower.
-  private static var crowdSize: Int { 16 }
 
   /// Records a handler that has returned in time.
   mutating func recordReturn(_ run: HandlerRun, now: Instant) {
@@ -39,9 +37,8 @@ struct PoolEvidence: Sendable {
   mutating func recordTimeout(_ run: HandlerRun, places: Int?, now: Instant) -> Int? {
     // A handler that had little time left proves nothing.
     guard !run.isQuick else { return nil }
-    let crowd = places.map { min($0, Self.crowdSize) } ?? .max
-    let isReplaced = run.concurrency + 1 >= crowd && lastQuickStart <= now - run.time
-    guard let count = isReplaced ? (crowd - 1) / 4 : now < isSlowUntil ? baseline : nil,
+    let isReplaced = run.concurrency + 1 >= places ?? .max && lastQuickStart <= now - run.time
+    guard let count = isReplaced ? run.concurrency / 4 : now < isSlowUntil ? baseline : nil,
       2 * run.concurrency > 3 * count
     else { return nil }
     timeoutCount += 1

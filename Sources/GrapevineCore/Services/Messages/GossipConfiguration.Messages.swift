@@ -52,7 +52,7 @@ extension GossipConfiguration {
     ///
     /// Further requests wait. A request doesn't count while its handler waits for a `send` or an
     /// `ask`, or after it has timed out.
-    public var answerLimit = 1_024
+    public var answerLimit = 16
 
     /// The maximum number of unacknowledged bytes per channel, 32 KiB to 1 MiB.
     ///
