@@ -64,7 +64,7 @@ extension GossipConfiguration {
     try check("messages.channelLimit", messages.channelLimit, 1...(1 << 24))
     try check("messages.topicLimit", messages.topicLimit, 1...65_536)
     try check("messages.callLimit", messages.callLimit, 1...65_536)
-    try check("messages.answerLimit", messages.answerLimit, 1...65_536)
+    try check("messages.answerLimit", messages.answerLimit ?? 1, 1...65_536)
     try check("messages.window", messages.window, 32_768...(1 << 20))
     try check("messages.rateLimit", messages.rateLimit, 16_384...(1 << 40))
   }

@@ -16,6 +16,7 @@ struct Bench {
     (rules.shardCount, rules.overtime) = (1, .seconds(10))
     adjust(&rules)
     server = Server(rules)
+    guard rules.shardCount != nil else { return }
     server.handleGrant(ofShard: 0)
     server.handleLoaded(shard: 0, now: now)
   }

@@ -32,6 +32,36 @@ struct ServerTests {
     #expect(bench.keys == ["a", "c"])
   }
 
+  /// Asks 100 questions in each tick of 100 ms, and returns the most handlers that ran at once.
+  ///
+  /// A handler takes two ticks, after it has waited for one of the connections.
+  private func peak(connectionCount: Int, limit: Int?) -> Int {
+    var bench = Bench { ($0.runLimit, $0.shardCount, $0.queueLimit.count) = (limit, nil, 1_000) }
+    var (queries, queriedCount, endedCount, peak): ([Range<Int>], Int, Int, Int) = ([], 0, 0, 0)
+    for _ in 0..<100 {
+      let ended: Range<Int> = queries.count == 2 ? queries.removeFirst() : 0..<0
+      for index in ended { bench.end(bench.started[index].number) }
+      endedCount += ended.count
+      for _ in 0..<100 { bench.ask("", timeout: 30) }
+      let end: Int = min(bench.started.count, endedCount + connectionCount)
+      queries.append(exchange(&queriedCount, with: end)..<end)
+      peak = max(peak, bench.started.count - endedCount)
+      bench.run(for: 0.1)
+    }
+    return peak
+  }
+
+  @Test func `Without a stated limit, handlers that only await all run`() {
+    #expect(peak(connectionCount: 1_000, limit: nil) >= 200)
+    #expect(peak(connectionCount: 1_000, limit: 16) == 16)
+  }
+
+  @Test(arguments: [4, 40])
+  func `Without a stated limit, few handlers wait for their pool`(connectionCount: Int) {
+    let peak: Int = peak(connectionCount: connectionCount, limit: nil)
+    #expect(connectionCount...max(32, 4 * connectionCount) ~= peak)
+  }
+
   @Test(arguments: [false, true])
   func `A stuck handler is cancelled, and reloads its shard only if it throws`(throwing: Bool) {
     var bench = Bench()

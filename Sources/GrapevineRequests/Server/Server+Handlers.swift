@@ -15,6 +15,7 @@ extension Server {
       let now = server.now
       if now >= request.job.call.deadline { server.recordTimeout(of: request) }
       server.pool?.recordEnd(of: request, hasTimedOut: false, now: now)
+      server.window.recordEnd(of: request, hasWaiters: !server.queue.isEmpty, now: now)
       if request.isWorking, time >= Self.memoryTime, case let run = request.run(until: now) {
         if now < request.job.call.deadline { server.evidence.recordReturn(run, now: now) }
         if request.hasTimedOut { server.lastLateRun = request.startedAt..<now }
@@ -63,6 +64,7 @@ extension Server {
 extension Server {
   mutating func start(_ job: Job) {
     pool?.recordStart(of: job, concurrency: counts.working, now: now)
+    if rules.runLimit == nil { window.recordStart(of: job.number, hasWaiters: !queue.isEmpty) }
     change(job.number) { [now, working = counts.working] in
       ($0.stage, $0.startedAt, $0.concurrency) = (.running, now, working)
       $0.isInShard = job.request != nil
@@ -116,8 +118,9 @@ extension Server {
     recordTimeout(of: request.job, in: .awaitingTurn)
     recordTimeout(of: request.job, in: .awaitingRoom)
     pool?.recordEnd(of: request, hasTimedOut: true, now: now)
+    window.recordEnd(of: request, hasWaiters: false, now: now)
     guard request.isWorking, pool == nil else { return }
-    let (run, places) = (request.run(until: now), rules.shardCount == nil ? rules.runLimit : nil)
+    let (run, places) = (request.run(until: now), rules.shardCount == nil ? runLimit : nil)
     if let count = evidence.recordTimeout(run, places: places, now: now) {
       limit(to: count, after: run)
     }

@@ -105,9 +105,9 @@ extension Server {
   /// Handlers that don't count as working are limited like waiting requests.
   private var hasRoomToRun: Bool {
     let (count, size) = counts.running
-    return counts.working < min(rules.runLimit, pool?.count ?? .max)
+    return counts.working < min(runLimit, pool?.count ?? .max)
       && count - counts.working < rules.queueLimit.count
-      && (size < rules.queueLimit.size || count < rules.runLimit)
+      && (size < rules.queueLimit.size || count < rules.runLimit ?? RunWindow.minimum)
   }
 
   mutating func refuse(_ job: Job, _ response: CallResponse) {

@@ -17,6 +17,7 @@ package struct Server: Sendable {
   var queue: Line = Line()
   /// The longest timeout that has expired in the queue since it was last empty.
   var expiredTimeout: TimeAmount = .zero
+  var window: RunWindow = RunWindow()
   var evidence: PoolEvidence = PoolEvidence()
   var pool: PoolLimit?
   /// The start and the end of the last handler that returned by itself after its timeout.
@@ -113,6 +114,8 @@ extension Server {
 // MARK: Bookkeeping
 
 extension Server {
+  var runLimit: Int { rules.runLimit ?? min(window.count, rules.queueLimit.count) }
+
   mutating func withInput(_ time: Instant, _ body: (inout Self) -> Void) {
     now = max(now, time)
     if now >= pool?.endsAt ?? .never { pool = nil }

@@ -49,8 +49,8 @@ package final class Job: Sendable {
 
 /// What the program has stated about the requests of one topic.
 package struct ServerRules: Sendable {
-  /// The most handlers that work at once.
-  package var runLimit: Int
+  /// The most handlers that work at once; nil leaves that to a ``RunWindow``.
+  package var runLimit: Int?
   /// The most requests that wait, and the most bytes that they may have.
   package var queueLimit: (count: Int, size: Int)
   /// The number of shards, or nil for plain questions.
@@ -62,7 +62,7 @@ package struct ServerRules: Sendable {
   /// Whether the server reacts to timeouts; only the survey's control runs don't.
   package var shedsLoad: Bool = true
 
-  package init(runLimit: Int, queueLimit: (count: Int, size: Int)) {
+  package init(runLimit: Int?, queueLimit: (count: Int, size: Int)) {
     (self.runLimit, self.queueLimit) = (runLimit, queueLimit)
   }
 }

@@ -124,8 +124,7 @@ extension ServiceTrial {
 
   private var serverRules: ServerRules {
     let isSharded = service.shardCount != nil
-    let limit =
-      isSharded ? service.concurrencyLimit ?? .max : GossipConfiguration().messages.answerLimit
+    let limit: Int? = isSharded ? service.concurrencyLimit ?? .max : nil
     var rules = ServerRules(runLimit: limit, queueLimit: (isProtected ? 10_000 : 1 << 24, 1 << 40))
     (rules.shardCount, rules.ordersKeys) = (service.shardCount, service.ordersKeys)
     rules.shedsLoad = isProtected

@@ -53,7 +53,7 @@ final class FailureLog: Sendable {
         "refused a call, because the topic is overloaded",
         [
           "topic": topic,
-          "fix": "speed up the handler, or add members; if it mostly waits, raise "
+          "fix": "speed up the handler, or add members; if it mostly waits, set a higher "
             + "gossip.messages.answerLimit or its concurrencyLimit",
         ]
       )

@@ -92,9 +92,8 @@ extension Node {
   /// Answers the questions on `topic` from now on, replacing any earlier handler.
   ///
   /// Each call of `handler` runs in its own task, which is cancelled when the caller's timeout
-  /// expires or the node is closed. Up to `gossip.messages.answerLimit` calls run concurrently, not
-  /// counting those that have timed out or wait for a `send` or an `ask`. They can start in any
-  /// order. If the handler throws, the caller receives the error's description.
+  /// expires or the node is closed. Calls run concurrently within `gossip.messages.answerLimit`,
+  /// and can start in any order. If the handler throws, the caller gets the error's description.
   ///
   /// - Throws: ``NodeError`` with the code `invalidMessage` if the topic is empty or too long.
   @discardableResult
@@ -120,7 +119,7 @@ extension Node {
     }
   }
 
-  func serverRules(runLimit: Int) -> ServerRules {
+  func serverRules(runLimit: Int?) -> ServerRules {
     ServerRules(runLimit: runLimit, queueLimit: (watcherQueueLimit, watcherQueueByteLimit))
   }
 

@@ -50,9 +50,11 @@ extension GossipConfiguration {
 
     /// The maximum number of requests that one handler answers concurrently, 1 to 65,536.
     ///
+    /// With nil, the limit starts at 16, and grows while that doesn't slow the handler down.
+    ///
     /// Further requests wait. A request doesn't count while its handler waits for a `send` or an
     /// `ask`, or after it has timed out.
-    public var answerLimit = 16
+    public var answerLimit: Int?
 
     /// The maximum number of unacknowledged bytes per channel, 32 KiB to 1 MiB.
     ///

@@ -61,7 +61,7 @@ private let numbers: [Limit<Int>] = [
   Limit("messages.channelLimit", \.messages.channelLimit, 1...16_777_216),
   Limit("messages.topicLimit", \.messages.topicLimit, 1...65_536),
   Limit("messages.callLimit", \.messages.callLimit, 1...65_536),
-  Limit("messages.answerLimit", \.messages.answerLimit, 1...65_536),
+  Limit("messages.answerLimit", \.statedAnswerLimit, 1...65_536),
   Limit("messages.window", \.messages.window, 32_768...1_048_576),
   Limit("messages.rateLimit", \.messages.rateLimit, 16_384...1_099_511_627_776),
 ]
@@ -245,5 +245,10 @@ extension GossipConfiguration {
   fileprivate var finiteMinorityWait: Duration {
     get { minorityWait ?? .zero }
     set { minorityWait = newValue }
+  }
+
+  fileprivate var statedAnswerLimit: Int {
+    get { messages.answerLimit ?? 1 }
+    set { messages.answerLimit = newValue }
   }
 }
