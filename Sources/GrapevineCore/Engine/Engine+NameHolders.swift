@@ -126,7 +126,10 @@ extension Engine {
       if let join { joins.retry(join, at: time, wasAnswered: true) }
       return
     }
-    if names.isEstablished(node), holder.generation < node.id.generation {
+    // A holder can't check a leaving process, and so would never yield to it.
+    if names.isEstablished(node), holder.generation < node.id.generation,
+      !node.isLeaving(node.slot)
+    {
       // This node is already a member. Ping the holder, so that it checks the conflict and yields.
       if node.streams.outboundCount < node.configuration.outboundStreamLimit,
         !node.streams.contains(where: { $0.purpose == .ping && $0.peer == MemberKey(holder) })

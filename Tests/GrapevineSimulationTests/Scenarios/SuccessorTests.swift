@@ -60,6 +60,18 @@ import Testing
     #expect(simulation.isMember(1) && !simulation.isMember(2))
   }
 
+  @Test func `a leaving process yields although another cluster has accepted it`() throws {
+    for name in ["seed", "web", "other"] { simulation.add(name: name) }
+    simulation.join(1, to: 0)
+    simulation.join(simulation.add(name: "web", generation: 9), to: 2)
+    try simulation.run(for: .seconds(5))
+    simulation.crash(2, .process)
+    _ = try simulation.mutate(3) { try $0.beginLeaving(now: $1) }
+    simulation.join(3, to: 0)
+    try simulation.run(for: .seconds(5))
+    #expect(simulation.isMember(1) && !simulation.isMember(3))
+  }
+
   /// Starts a leaving process and its successor, which are both alone.
   private func startAlone(generation: UInt64) throws {
     simulation.add(name: "web", generation: 5)
