@@ -180,16 +180,22 @@ import Testing
     #expect(try #require(report.settlingTime) <= .seconds(3))
   }
 
-  @Test func `under overload, a lock is granted and a killed process is known within a second`()
-    throws
-  {
+  /// The first lock also founds the roster, which takes three more trips through the full queues.
+  @Test(arguments: 1...10 as ClosedRange<UInt64>)
+  func `under overload, a lock is granted and a killed process is known within a second`(
+    seed: UInt64
+  ) throws {
     var load = Self.load(percent: 200)
     (load.size, load.thinMembers, load.writerCount, load.seconds) = (7, 0..<7, 6, 8)
-    var (second, lock): (Int, LockID) = (0, LockID(prefix: "test", key: "job"))
-    _ = try load.run(seed: 1) { simulation in
+    var second: Int = 0
+    let (first, lock) = (LockID(prefix: "test", key: "first"), LockID(prefix: "test", key: "job"))
+    _ = try load.run(seed: seed) { simulation in
       second += 1
       switch second {
-      case 4: simulation.mutate(0) { $0.claimLock(lock, now: $1) }
+      case 2: simulation.mutate(0) { $0.claimLock(first, now: $1) }
+      case 4:
+        #expect(simulation.engine(at: 0).lockEpoch(of: first) != nil)
+        simulation.mutate(0) { $0.claimLock(lock, now: $1) }
       case 5:
         #expect(simulation.engine(at: 0).isDetached)
         #expect(simulation.engine(at: 0).lockEpoch(of: lock) != nil)
