@@ -11,7 +11,7 @@ extension EventLoop {
     /// The buffer for outgoing datagrams, shared by all clients; it is empty between callbacks.
     package let outbox = DatagramOutbox()
     /// The buffer for stream reads, shared by all clients.
-    package let streamBuffer = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: 65_536)
+    package let streamBuffer = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: 262_144)
     /// When the loop last asked which sockets are ready; what has arrived since may be unread.
     @exclusivity(unchecked) package internal(set) var polledAt: Instant = MonotonicClock.now()
 

@@ -20,7 +20,7 @@ extension Engine {
       advanceLeave()
     case (.channel, .messaging) where session.purpose == .messages:
       guard let peer = session.peer else { throw .malformed }
-      let record = try ChannelRecord.read(bytes, reader)
+      let record = try ChannelRecord.read(bytes, reader, sharing: payload)
       messaging.handle(record, from: Courier.Peer(key: peer, route: .stream), &node)
     case (.inquiry, .messaging) where session.purpose == .inquiry:
       try handleInquiry(bytes, reader, session)

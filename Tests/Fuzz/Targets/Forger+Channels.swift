@@ -15,11 +15,7 @@ extension Forger {
     )
     switch choice & 7 {
     case 0:
-      return .segment(
-        header,
-        offset: choices.number(),
-        Array(choices.nextBytes(1 + choices.below(40)))
-      )
+      return .segment(header, offset: choices.number(), choices.nextBytes(1 + choices.below(40)))
     case 1, 2:
       let message = choices.nextBytes(choices.below(20))
       return .segment(header, offset: choices.number(), [UInt8(message.count), 0, 0] + message)

@@ -112,7 +112,7 @@ extension Streams {
   mutating func beginHandshake(_ hello: [UInt8], on id: StreamID) {
     update(id) {
       $0.session.phase = .handshake
-      $0.outgoing.prependHello(hello)
+      $0.outgoing.frames.insert(contentsOf: FrameKind.hello.frames(hello), at: 0)
     }
   }
 
@@ -251,9 +251,14 @@ extension Streams {
   }
 
   mutating func enqueue(_ kind: FrameKind, _ payload: [UInt8] = [], on id: StreamID) {
+    enqueue(frames: kind.frames(payload), on: id)
+  }
+
+  /// Queues the frames of one message.
+  mutating func enqueue(frames: [[UInt8]], on id: StreamID) {
     update(id) {
       $0.session.sentCount += 1
-      $0.outgoing.append(kind, payload)
+      $0.outgoing.frames += frames
     }
   }
 
@@ -265,7 +270,8 @@ extension Streams {
       return false
     }
     while entries[index].outgoing.queuedSize + FrameKind.sizeLimit <= queueLimit {
-      guard let frame = entries[index].outgoing.nextFrame() else { return true }
+      guard !entries[index].outgoing.frames.isEmpty else { return true }
+      let frame = entries[index].outgoing.frames.removeFirst()
       entries[index].outgoing.queuedSize += frame.count
       metrics.streamQueuePeak = Swift.max(
         metrics.streamQueuePeak,

@@ -35,9 +35,10 @@ package struct CallMessage: Sendable, Hashable {
 
   private var excess: ArraySlice<UInt8> { payload.dropFirst(ClusterMessage.payloadSizeLimit) }
 
-  var bytes: [UInt8] {
-    encoded(kind, timeout: timeout, payload.prefix(ClusterMessage.payloadSizeLimit))
-  }
+  /// The bytes before the ``body``.
+  var head: [UInt8] { encoded(kind, timeout: timeout, []) }
+  /// The payload without its excess.
+  var body: [UInt8] { excess.isEmpty ? payload : Array(payload[..<excess.startIndex]) }
 
   /// The message that precedes one with a context or an excess, or no bytes.
   ///

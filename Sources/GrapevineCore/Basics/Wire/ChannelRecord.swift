@@ -34,7 +34,7 @@ package struct ChannelPosition: Sendable, Hashable {
 /// A unit of the channel protocol: data, or a control record that tracks its delivery.
 package enum ChannelRecord: Sendable, Hashable {
   /// A range of the channel's bytes.
-  case segment(ChannelHeader, offset: UInt64, [UInt8])
+  case segment(ChannelHeader, offset: UInt64, ArraySlice<UInt8>)
   /// Requests a receipt for the bytes before `end`.
   ///
   /// `first` is the oldest position that the polling node still stores.
@@ -108,9 +108,12 @@ extension ChannelRecord {
 
 extension ChannelRecord {
   /// Reads a record that extends to the end of the reader.
+  ///
+  /// A segment shares the memory of `storage`, if that is the array behind `bytes`.
   package static func read(
     _ bytes: Span<UInt8>,
-    _ start: WireReader
+    _ start: WireReader,
+    sharing storage: [UInt8]? = nil
   ) throws(MalformedDatagram) -> ChannelRecord {
     var reader = start
     let kind = try reader.byte(bytes)
@@ -121,7 +124,8 @@ extension ChannelRecord {
       let header = try readHeader(id, bytes, &reader)
       let offset = try readNumber(bytes, &reader)
       guard !reader.isAtEnd, offset <= numberLimit - reader.remaining else { throw .malformed }
-      record = .segment(header, offset: offset, copy(bytes, try reader.skip(reader.remaining)))
+      let content = try reader.skip(reader.remaining)
+      record = .segment(header, offset: offset, storage?[content] ?? copy(bytes, content)[...])
     case 2:
       record = try .poll(
         readHeader(id, bytes, &reader),

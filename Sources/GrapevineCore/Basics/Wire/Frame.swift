@@ -24,13 +24,28 @@ package enum FrameKind: UInt8, Sendable, CaseIterable {
 extension FrameKind {
   /// Encodes a frame; `isContinued` means that the next frame continues the same message.
   package func frame(_ payload: ArraySlice<UInt8>, isContinued: Bool) -> [UInt8] {
-    precondition(payload.count <= Self.payloadLimit, "a frame of \(payload.count) bytes")
-    var frame: [UInt8] = []
-    frame.reserveCapacity(Self.headerSize + payload.count)
-    frame.append(rawValue | (isContinued ? Self.continuedFlag : 0))
-    frame.appendFixed(UInt64(payload.count), size: 3)
-    frame.append(contentsOf: payload)
+    var frame = frame { $0 += payload }
+    if isContinued { frame[0] |= Self.continuedFlag }
     return frame
+  }
+
+  /// Encodes a frame whose payload `write` appends.
+  func frame(_ write: (inout [UInt8]) -> Void) -> [UInt8] {
+    var frame: [UInt8] = []
+    frame.reserveCapacity(96)
+    frame.appendFixed(UInt64(rawValue), size: Self.headerSize)
+    write(&frame)
+    precondition(frame.count <= Self.sizeLimit, "a frame of \(frame.count) bytes")
+    frame.overwrite(at: 1, frame.count - Self.headerSize, size: 3)
+    return frame
+  }
+
+  /// Encodes a message of any size.
+  func frames(_ payload: [UInt8]) -> [[UInt8]] {
+    stride(from: 0, to: max(1, payload.count), by: Self.payloadLimit).map {
+      let part = payload[$0...].prefix(Self.payloadLimit)
+      return frame(part, isContinued: part.endIndex < payload.count)
+    }
   }
 }
 
@@ -161,6 +176,8 @@ package struct FrameAssembler: Sendable {
       }
       let end = min(offset + missing, bytes.count)
       receivedSize += end - offset
+      // Grow only with the bytes that arrive, but don't copy half a frame again.
+      if message.isEmpty { message.reserveCapacity(min(size, 4 * (end - offset))) }
       message.append(exchange(&offset, with: end)..<end, of: bytes)
       guard receivedSize == size else { return nil }
       header.removeAll(keepingCapacity: true)

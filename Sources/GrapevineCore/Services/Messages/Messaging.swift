@@ -213,13 +213,14 @@ extension Messaging {
       $0 != node.key && (!isCall || node.members.isLive($0)) ? .member($0) : nil
     }
     try send(
-      message.bytes,
+      message.body,
       on: topic,
       to: peers,
       term: CallQueue.Term(
         deadline: deadline,
         call: isCall ? message.call : nil,
-        preamble: message.preamble
+        preamble: message.preamble,
+        head: message.head
       ),
       &node
     )

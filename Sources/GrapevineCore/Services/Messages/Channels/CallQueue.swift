@@ -10,10 +10,14 @@ struct CallQueue: Sendable {
     let call: CallID?
     /// A message that is sent or skipped together with the call, or no bytes.
     let preamble: [UInt8]
+    /// The start of the message, which is kept apart so that the payload needn't be copied.
+    let head: [UInt8]
 
     var messageCount: Int { preamble.isEmpty ? 1 : 2 }
-    /// The bytes that the log needs in addition to those of the call or response.
-    var extraLength: Int { messageCount * MessageLog.lengthSize + preamble.count }
+    /// The bytes that the log needs in addition to the payload.
+    var extraLength: Int { messageCount * MessageLog.lengthSize + preamble.count + head.count }
+    /// The memory that the messages need in addition to the payload, in bytes.
+    var overhead: Int { messageCount * MessageLog.overhead + preamble.count + head.count }
   }
 
   private var waiting: ArraySlice<(bytes: [UInt8], term: Term, queuedAt: Instant)> = []
@@ -54,7 +58,7 @@ struct CallQueue: Sendable {
       }
       if !term.preamble.isEmpty { log.append(term.preamble, at: now) }
       if term.call != nil { logged.append((log.end.offset, term)) }
-      log.append(bytes, at: now)
+      log.append(bytes, after: term.head, at: now)
       removeFirst()
     }
   }
@@ -72,18 +76,18 @@ struct CallQueue: Sendable {
     wantedCalls.releaseSpareCapacity()
   }
 
-  /// Writes the time that each call has left into a segment that begins at `start`.
+  /// Writes the time that each call has left into the segment `range`, at the end of `bytes`.
   ///
   /// A segment that would end inside the head of a call ends before it. Otherwise the receiver
   /// could combine two halves from different times.
-  func stamp(_ bytes: inout [UInt8], from start: UInt64, now: Instant) {
-    let end = start + UInt64(bytes.count)
+  func stamp(_ range: Range<UInt64>, in bytes: inout [UInt8], now: Instant) {
+    let (start, end) = (range.lowerBound, range.upperBound)
     for (offset, term) in logged[logged.partitionPoint { $0.offset >= start }...] {
       guard offset + Self.headSize <= end else {
         if start < offset, offset < end { bytes.removeLast(Int(end - offset)) }
         return
       }
-      let index = Int(offset - start) + MessageLog.lengthSize
+      let index = bytes.count - Int(end - offset) + MessageLog.lengthSize
       CallMessage.setTimeout(deadline(of: term).since(now), in: &bytes, at: index)
     }
   }

@@ -15,10 +15,19 @@ struct Channel: Sendable {
   func segment(of range: Range<UInt64>, size: Int, now: Instant)
     -> (record: ChannelRecord, end: UInt64)
   {
-    var bytes = log.bytes(in: range.prefix(size - header.segmentOverhead))
-    let start = range.lowerBound
-    calls.stamp(&bytes, from: start, now: now)
-    return (.segment(header, offset: start, bytes), start + UInt64(bytes.count))
+    var bytes: [UInt8] = []
+    let end = writeContent(of: range, size: size, to: &bytes, now: now)
+    return (.segment(header, offset: range.lowerBound, bytes[...]), end)
+  }
+
+  /// Appends the content of that segment to `bytes`, and returns the offset at which it ends.
+  func writeContent(of range: Range<UInt64>, size: Int, to bytes: inout [UInt8], now: Instant)
+    -> UInt64
+  {
+    let (part, count) = (range.prefix(size - header.segmentOverhead), bytes.count)
+    log.write(part, to: &bytes)
+    calls.stamp(part, in: &bytes, now: now)
+    return range.lowerBound + UInt64(bytes.count - count)
   }
 
   /// Returns the parts of `gaps` that could no longer be in a push tree at the time of a poll.

@@ -97,20 +97,42 @@ extension Courier {
     switch peer.route {
     case .direct: break
     case .relay(let relay): nextHop = relay
-    case .stream:
-      guard let stream = Self.stream(to: peer.key, &node)?.id,
-        node.streams.hasSpareCapacity(on: stream)
-      else { return }
-      var bytes: [UInt8] = []
-      record.write(to: &bytes)
-      node.streams.enqueue(.channel, bytes, on: stream)
-      node.flush(stream)
-      return chargeRateLimit(bytes.count, &node)
+    case .stream: return send(frame: FrameKind.channel.frame(record.write), to: peer.key, &node)
     }
     guard let slot = node.members.slot(of: nextHop) else { return }
     // To a relay, this looks like a push to an arc that contains a single member.
     let branch = Trees.Branch(slot: slot, arc: Arc(lower: peer.key, upper: peer.key))
     originate(record, along: [branch], to: .member(peer.key), &node)
+  }
+
+  /// Sends the first segment of `range`, and returns the offset at which it ends.
+  mutating func send(
+    _ range: Range<UInt64>,
+    of channel: Channel,
+    size: Int,
+    to peer: Peer,
+    _ node: inout LocalNode
+  ) -> UInt64 {
+    guard peer.route == .stream else {
+      let (segment, end) = channel.segment(of: range, size: size, now: node.clock)
+      send(segment, to: peer, &node)
+      return end
+    }
+    var end: UInt64 = 0
+    let frame = FrameKind.channel.frame { [now = node.clock] bytes in
+      ChannelRecord.segment(channel.header, offset: range.lowerBound, []).write(to: &bytes)
+      end = channel.writeContent(of: range, size: size, to: &bytes, now: now)
+    }
+    send(frame: frame, to: peer.key, &node)
+    return end
+  }
+
+  private mutating func send(frame: [UInt8], to key: MemberKey, _ node: inout LocalNode) {
+    guard let stream = Self.stream(to: key, &node)?.id, node.streams.hasSpareCapacity(on: stream)
+    else { return }
+    node.streams.enqueue(frames: [frame], on: stream)
+    node.flush(stream)
+    chargeRateLimit(frame.count, &node)
   }
 
   /// Sends a record to a member, which forwards it to the rest of its zone.

@@ -3,9 +3,11 @@ struct MessageLog: Sendable {
   private struct Item {
     let offset: UInt64
     let time: Instant
-    var bytes: [UInt8]
+    /// The two parts of the message.
+    var parts: (head: [UInt8], body: [UInt8])
 
-    var end: UInt64 { offset + UInt64(MessageLog.lengthSize + bytes.count) }
+    var length: Int { parts.head.count + parts.body.count }
+    var end: UInt64 { offset + UInt64(MessageLog.lengthSize + length) }
   }
 
   /// The position of the oldest retained message.
@@ -31,11 +33,11 @@ struct MessageLog: Sendable {
   /// The time of the newest message that was dropped or skipped.
   var lastDroppedTime: Instant { dropSamples.last?.time ?? .zero }
 
-  mutating func append(_ bytes: [UInt8], at time: Instant) {
-    let item = Item(offset: end.offset, time: time, bytes: bytes)
+  mutating func append(_ bytes: [UInt8], after head: [UInt8] = [], at time: Instant) {
+    let item = Item(offset: end.offset, time: time, parts: (head, bytes))
     items.append(item)
     end = ChannelPosition(offset: item.end, count: end.count + 1)
-    size += bytes.count + Self.overhead
+    size += item.length + Self.overhead
   }
 
   /// Drops the oldest message if it ends at or before `offset` and is no newer than `time`.
@@ -44,9 +46,9 @@ struct MessageLog: Sendable {
   mutating func dropFirst(upTo offset: UInt64 = .max, until time: Instant = .never) -> Bool {
     guard count > 0, items[head].end <= offset, items[head].time <= time else { return false }
     first = ChannelPosition(offset: items[head].end, count: first.count + 1)
-    size -= items[head].bytes.count + Self.overhead
+    size -= items[head].length + Self.overhead
     recordDrop(items[head].time)
-    items[head].bytes = []
+    items[head].parts = ([], [])
     head += 1
     if 2 * head >= items.count { (items, head) = (Array(items[head...]), 0) }
     return true
@@ -63,21 +65,23 @@ struct MessageLog: Sendable {
     recordDrop(time)
   }
 
-  /// Returns the bytes in `range`, which must lie between ``first`` and ``end``.
-  func bytes(in range: Range<UInt64>) -> [UInt8] {
-    var bytes: [UInt8] = []
-    bytes.reserveCapacity(range.count)
+  /// Appends the bytes in `range`, which must lie between ``first`` and ``end``.
+  func write(_ range: Range<UInt64>, to bytes: inout [UInt8]) {
+    bytes.reserveCapacity(bytes.count + range.count)
     let start = items[head...].partitionPoint { $0.end > range.lowerBound }
     for item in items[start...] {
       guard item.offset < range.upperBound else { break }
       let part = range.clamped(to: item.offset..<item.end)
       let (lower, upper) = (Int(part.lowerBound - item.offset), Int(part.upperBound - item.offset))
       for index in (lower..<upper).clamped(to: 0..<Self.lengthSize) {
-        bytes.append(UInt8(truncatingIfNeeded: item.bytes.count >> (8 * index)))
+        bytes.append(UInt8(truncatingIfNeeded: item.length >> (8 * index)))
       }
-      bytes += item.bytes[max(0, lower - Self.lengthSize)..<max(0, upper - Self.lengthSize)]
+      func append(_ part: [UInt8], at start: Int) {
+        bytes += part[(lower - start..<upper - start).clamped(to: part.indices)]
+      }
+      append(item.parts.head, at: Self.lengthSize)
+      append(item.parts.body, at: Self.lengthSize + item.parts.head.count)
     }
-    return bytes
   }
 
   /// Returns the number and the size of the retained messages that end after `offset`.

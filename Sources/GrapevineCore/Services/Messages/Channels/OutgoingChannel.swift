@@ -173,10 +173,11 @@ extension OutgoingChannel {
   ) -> Bool {
     let peer = courier.chooseRoute(to: key, for: unsentSize, &node)
     let count = peer.route == .stream ? Reassembly.windowCount : 1
-    let window = count * node.configuration.messages.window
-    guard transmitter.sent < transmitter.acknowledged(by: { _ in true }) + UInt64(window) else {
-      return false
-    }
+    let window = UInt64(count * node.configuration.messages.window)
+    // A message that has begun on a stream can't be skipped, so only TCP needs to hold it back.
+    guard peer.route == .stream && transmitter.sent < channel.log.end.offset
+      || transmitter.sent < transmitter.acknowledged(by: { _ in true }) + window
+    else { return false }
     guard courier.admit(channel.header.id, to: peer, &node) else {
       if peer.route == .stream { sendAt = node.clock.advanced(by: courier.paths.pollInterval) }
       return false
@@ -185,8 +186,7 @@ extension OutgoingChannel {
     channel.calls.fill(&channel.log, upTo: transmitter.sent + UInt64(size), now: node.clock)
     let unsent = transmitter.sent..<channel.log.end.offset
     guard !unsent.isEmpty else { return false }
-    let (segment, end) = channel.segment(of: unsent, size: size, now: node.clock)
-    courier.send(segment, to: peer, &node)
+    let end = courier.send(unsent, of: channel, size: size, to: peer, &node)
     transmitter.recordSent(upTo: end, at: node.clock)
     if peer.route == .stream {
       transmitter.recordStreamed()

@@ -54,9 +54,9 @@ struct OutgoingChannels: Sendable {
     // Let a response without a payload exceed the limits. A refused response is never retried, so
     // the caller would time out.
     let limit = node.configuration.messages.sendByteLimit + Self.responseReserve
-    let isBareResponse = term != nil && term?.call == nil && bytes.count == CallMessage.headerSize
+    let isBareResponse = term != nil && term?.call == nil && bytes.isEmpty
     if !isBareResponse || !fits(within: limit) {
-      let overhead = (term?.messageCount ?? 1) * MessageLog.overhead + (term?.preamble.count ?? 0)
+      let overhead = term?.overhead ?? MessageLog.overhead
       let size = bytes.count + overhead
       var largest = 0
       for id in channels { largest = max(largest, try ensureCapacity(for: size, in: id, &node)) }

@@ -2,7 +2,7 @@
 struct Reassembly: Sendable {
   private struct Segment {
     let offset: UInt64
-    let bytes: [UInt8]
+    let bytes: ArraySlice<UInt8>
     let arrivedAt: Instant
 
     var end: UInt64 { offset + UInt64(bytes.count) }
@@ -28,7 +28,7 @@ struct Reassembly: Sendable {
   var size: Int { bufferedSize + segments.count * MessageLog.overhead + length }
 
   /// Buffers a segment, dropping the highest-offset segments if the buffer exceeds `limit` bytes.
-  mutating func add(_ bytes: [UInt8], at start: UInt64, limit: Int, now: Instant) {
+  mutating func add(_ bytes: ArraySlice<UInt8>, at start: UInt64, limit: Int, now: Instant) {
     let segment = Segment(offset: start, bytes: bytes, arrivedAt: now)
     let index = segments.partitionPoint { $0.offset > start }
     guard segment.end > offset, index == 0 || segments[index - 1].end < segment.end else { return }
@@ -47,7 +47,7 @@ struct Reassembly: Sendable {
         continue
       }
       if lengthBytesRead == 0 { startedAt = segment.arrivedAt }
-      var rest = segment.bytes[Int(offset - segment.offset)...]
+      var rest = segment.bytes.dropFirst(Int(offset - segment.offset))
       while lengthBytesRead < MessageLog.lengthSize, let byte = rest.popFirst() {
         length |= Int(byte) << (8 * lengthBytesRead)
         lengthBytesRead += 1
