@@ -57,4 +57,20 @@ import Testing
     try simulation.run(for: .microseconds(2_100))
     #expect(simulation.engine(at: 0).pendingReplicationWaits.isEmpty)
   }
+
+  @Test func `a broadcast of 1 MiB takes five round trips on a long path`() throws {
+    let simulation = try formed(8)
+    simulation.conditions.latency = .fixed(.milliseconds(10))
+    var count: Int = 0
+    simulation.eventHandler = { if case .message(.broadcast) = $0.event { count += 1 } }
+    for _ in 0..<6 {
+      try simulation.run(for: .seconds(1))
+      count = 0
+      try simulation.mutate(0) {
+        try $0.broadcast(Array(repeating: 1, count: 1 << 20), on: "t", now: $1)
+      }
+    }
+    try simulation.run(for: .milliseconds(111))
+    #expect(count == 8)
+  }
 }

@@ -49,18 +49,19 @@ import Testing
     #expect(packets[0] * 100 <= packets[1] * 125)
   }
 
-  @Test(.slow) func `a flood of broadcasts enters each zone once`() throws {
+  @Test(.slow, arguments: [1, 100])
+  func `a flood of broadcasts enters each zone once`(count: Int) throws {
     let simulation = try formed(size: 18)
     let before = simulation.crossedBytes
     var deliveryCount: Int = 0
     simulation.eventHandler = { if case .message(.broadcast) = $0.event { deliveryCount += 1 } }
-    for _ in 0..<100 {
+    for _ in 0..<count {
       try simulation.mutate(0) {
-        try $0.broadcast(Array(repeating: 0, count: 10_000), on: "t", now: $1)
+        try $0.broadcast(Array(repeating: 0, count: 1_000_000 / count), on: "t", now: $1)
       }
     }
     try simulation.run(for: .seconds(8))
-    #expect(deliveryCount == 18 * 100)
+    #expect(deliveryCount == 18 * count)
     #expect(simulation.crossedBytes - before < 3_000_000)
   }
 

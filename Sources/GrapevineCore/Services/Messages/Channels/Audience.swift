@@ -10,6 +10,8 @@ struct Audience {
   private(set) var leaves: [MemberKey] = []
   /// The lowest offset that the recipients in `indices` have acknowledged.
   private(set) var acknowledged: UInt64
+  /// How far the sender may run ahead of that offset.
+  let window: UInt64
 
   /// The maximum lengths of `excluded` and `leaves`.
   ///
@@ -27,7 +29,7 @@ struct Audience {
     isLinkFull: Bool,
     at now: Instant
   ) {
-    acknowledged = sent
+    (acknowledged, self.window) = (sent, window)
     let live = recipients.indices.filter { recipients[$0].isLive }
     var awaited = live.filter { !recipients[$0].isStalled(pollInterval: pollInterval, at: now) }
     // If every recipient is stalled, the problem is local, so keep waiting for them.

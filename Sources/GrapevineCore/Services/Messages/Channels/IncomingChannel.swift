@@ -142,9 +142,9 @@ extension IncomingChannel {
     }
     guard output.missed > 0 || !output.messages.isEmpty || !preamble.isEmpty else { return }
     hasDelivered = true
-    // Members that keep up are at most one window apart, so a stand-in needs to retain only two
-    // windows.
-    let retainedSize = isBroadcast ? 2 * UInt64(node.configuration.messages.window) : 0
+    // A stand-in needs little more than the largest distance between members that keep up.
+    let windowCount = isBroadcast ? Reassembly.windowCount + 1 : 0
+    let retainedSize = UInt64(windowCount * node.configuration.messages.window)
     let end = channel.log.end.offset
     channel.log.drop(upTo: end - min(end, retainedSize))
     standIn?.recordSent(upTo: end, at: node.clock)

@@ -63,6 +63,9 @@ extension OutgoingChannel {
       if bytes.count > Self.largeCallSize { prepareStream(&courier, &node) }
     } else {
       channel.log.append(bytes, at: node.clock)
+      if bytes.count > node.configuration.messages.window {
+        transmitter.largeEnd = channel.log.end.offset
+      }
       let pause = chain.addStep(pause: Self.coalescingDelay, since: drainedAt, node)
       coalesceUntil = min(coalesceUntil, drainedAt?.advanced(by: pause) ?? .zero)
     }
@@ -175,8 +178,9 @@ extension OutgoingChannel {
     let count = peer.route == .stream ? Reassembly.windowCount : 1
     let window = UInt64(count * node.configuration.messages.window)
     // A message that has begun on a stream can't be skipped, so only TCP needs to hold it back.
-    guard peer.route == .stream && transmitter.sent < channel.log.end.offset
-      || transmitter.sent < transmitter.acknowledged(by: { _ in true }) + window
+    guard
+      peer.route == .stream && transmitter.sent < channel.log.end.offset
+        || transmitter.sent < transmitter.acknowledged(by: { _ in true }) + window
     else { return false }
     guard courier.admit(channel.header.id, to: peer, &node) else {
       if peer.route == .stream { sendAt = node.clock.advanced(by: courier.paths.pollInterval) }
@@ -209,8 +213,7 @@ extension OutgoingChannel {
       sendAt = coalesceUntil
       return false
     }
-    guard unsent.lowerBound < audience.acknowledged + UInt64(node.configuration.messages.window)
-    else { return false }
+    guard unsent.lowerBound < audience.acknowledged + audience.window else { return false }
     guard !audience.indices.isEmpty || courier.paths[.everyone].window.hasCapacity else {
       // No reply will open the window, so skip the send. Repairs will serve any member that
       // appears.
@@ -286,10 +289,9 @@ extension OutgoingChannel {
     refreshRecipients(&node)
     let offset = transmitter.acknowledged { isAwaited($0, &node) }
     while isNeeded(channel), channel.log.dropFirst(upTo: offset) {}
-    guard target == .everyone, isNeeded(channel), !transmitter.audience(&node).indices.isEmpty
-    else {
-      return
-    }
+    guard target == .everyone, isNeeded(channel),
+      !transmitter.audience(&node).indices.isEmpty
+    else { return }
     let overrun = transmitter.overrunRecipients(at: node.clock)
     let keepFrom = transmitter.acknowledged { !overrun.contains($0.key) && isAwaited($0, &node) }
     while isNeeded(channel), channel.log.dropFirst(upTo: keepFrom) {}

@@ -8,6 +8,8 @@ struct Transmitter: Sendable {
   private(set) var delivered: UInt64 = 0
   /// Whether new recipients get all messages, because this node is the one that joins.
   var isJoining: Bool = false
+  /// The end of the last broadcast that was larger than a window.
+  var largeEnd: UInt64 = 0
   /// When `sent` last grew.
   private var sentAt = Instant.zero
   private(set) var dueAt = Instant.never
@@ -15,10 +17,10 @@ struct Transmitter: Sendable {
   private(set) var lateJoinerCount = 0
   /// The earliest time for the next round of polls.
   private var earliestRoundAt = Instant.zero
-  /// The send offset of one poll interval ago; all earlier bytes should have arrived by now.
-  private var expected: UInt64 = 0
-  /// The value that `expected` will have at `dueAt`.
-  private var nextExpected: UInt64 = 0
+  /// The send offset of one poll interval ago, before which all bytes should have arrived.
+  ///
+  /// `next` is the value that it will have at `dueAt`.
+  private var expected: (offset: UInt64, next: UInt64) = (0, 0)
   /// The poll interval that ``Paths`` reported at the last round of polls.
   private var pollInterval: TimeAmount
   private var isLinkFull = false
@@ -29,6 +31,8 @@ struct Transmitter: Sendable {
   private var memberChangeCount: UInt64?
 
   private static var pollLimit: Int { 128 }
+  /// The round trip for each `messages.window` of a large broadcast that may be under way.
+  private static var windowTime: TimeAmount { .milliseconds(4) }
 
   init(_ courier: borrowing Courier) { pollInterval = courier.paths.pollInterval }
 
@@ -55,7 +59,7 @@ struct Transmitter: Sendable {
     let next = max(now.advanced(by: pollInterval), earliestRoundAt)
     guard dueAt > next || dueAt == now.advanced(by: pollInterval) else { return }
     dueAt = next
-    nextExpected = end
+    expected.next = end
   }
 
   /// Records that the bytes sent so far are on a stream to the channel's only recipient.
@@ -64,7 +68,11 @@ struct Transmitter: Sendable {
   }
 
   mutating func audience(_ node: inout LocalNode) -> Audience {
-    let window = UInt64(node.configuration.messages.window)
+    // On a short path, more than one window would only overflow the sockets' buffers.
+    let isLarge = largeEnd > 0 && acknowledged { !$0.lag.isLagging(at: node.clock) } < largeEnd
+    let limit = UInt64(Reassembly.windowCount)
+    let count = isLarge ? min(max(distance(at: node.clock) / Self.windowTime, 1), limit) : 1
+    let window = count * UInt64(node.configuration.messages.window)
     return Audience(
       of: &recipients,
       in: node.namedZones,
@@ -75,6 +83,12 @@ struct Transmitter: Sendable {
       isLinkFull: isLinkFull,
       at: node.clock
     )
+  }
+
+  /// Returns the longest round trip, without queues, to a recipient that keeps up.
+  private func distance(at now: Instant) -> TimeAmount {
+    recipients.lazy.filter { !$0.lag.isLagging(at: now) }.map(\.roundTrip.shortest)
+      .filter { $0 != .max }.max() ?? .zero
   }
 
   /// Returns the lowest acknowledged offset among the live recipients that satisfy `isAwaited`.
@@ -100,10 +114,10 @@ struct Transmitter: Sendable {
   /// Polls the recipients that haven't acknowledged the bytes that should have reached them.
   mutating func advance(_ channel: Channel, _ courier: inout Courier, _ node: inout LocalNode) {
     guard node.clock >= dueAt else { return }
-    (expected, nextExpected, pollInterval) = (nextExpected, sent, courier.paths.pollInterval)
+    (expected, pollInterval) = ((expected.next, sent), courier.paths.pollInterval)
     isLinkFull = courier.paths.isLinkFull(at: node.clock)
     if channel.header.isBroadcast { leads.update(&recipients, node) }
-    var next: Instant = expected < sent ? .zero : .never
+    var next: Instant = expected.offset < sent ? .zero : .never
     var count = 0
     let start = cursor
     for step in recipients.indices {
@@ -243,7 +257,7 @@ struct Transmitter: Sendable {
   ///
   /// No push is in flight to a lagging recipient, so it is asked about everything that was sent.
   private func expectedOffset(for index: Int, at now: Instant) -> UInt64 {
-    recipients[index].lag.isLagging(at: now) ? sent : expected
+    recipients[index].lag.isLagging(at: now) ? sent : expected.offset
   }
 
   private func index(of key: MemberKey) -> Int? {
