@@ -125,7 +125,7 @@ struct ReplicationWaits: Sendable {
     } else {
       wait.cursor = 0
       wait.dueAt = node.clock.advanced(by: wait.backoff)
-      wait.backoff = max(min(wait.backoff * 2, node.interval), ReplicationWait.usualBackoff)
+      wait.backoff = min(wait.backoff * 2, max(node.interval, ReplicationWait.usualBackoff))
     }
     wait.dueAt = min(wait.dueAt, max(wait.deadline, node.clock.advanced(by: .nanoseconds(1))))
     waits[index] = wait
@@ -194,7 +194,7 @@ struct ReplicationWait: Sendable {
   var dueAt: Instant
   var backoff: TimeAmount
 
-  /// The shortest delay between rounds of requests, except after a round that didn't wait.
+  /// The delay before the second round of requests in a large cluster; later ones double.
   static let usualBackoff = TimeAmount.milliseconds(50)
 
   func isBlocked(_ company: ReplicationWaits.Company) -> Bool {
