@@ -69,7 +69,7 @@ extension Node {
 
   /// Makes several changes in order, all or none.
   ///
-  /// Readers on this node see the changes atomically; other members can receive them in parts.
+  /// Every reader sees all of the changes or none, also on other members.
   ///
   /// - Complexity: O(number of changes and their bytes).
   /// - Returns: The version of the node's state after the changes.
