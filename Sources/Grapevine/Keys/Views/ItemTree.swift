@@ -47,6 +47,7 @@ struct ItemTree: Sendable {
   private var isLeaf: Bool { children.isEmpty }
 
   /// Returns the index of the last child whose position satisfies `predicate`, or 0 if none does.
+  @inline(__always)
   private func lastChild(where predicate: (ItemPosition) -> Bool) -> Int {
     let children = children
     var (lower, upper) = (0, children.count)
@@ -160,16 +161,22 @@ extension ItemTree {
     return (children, offset)
   }
 
-  /// Appends all items with `key` to `items`.
-  func collect(_ key: String, into items: inout [Item]) {
+  /// Returns all items with `key`.
+  func items(withKey key: String) -> [Item] {
+    var items: [Item] = []
+    collect(ItemPosition(key: key, member: ""), into: &items)
+    return items
+  }
+
+  private func collect(_ wanted: borrowing ItemPosition, into items: inout [Item]) {
     guard !isLeaf else {
-      if position.key.hasSameBytes(as: key), let item { items.append(item) }
+      if position.compareKey(with: wanted) == 0, let item { items.append(item) }
       return
     }
     let children = children
-    var index = lastChild { $0.key.compareBytes(with: key) < 0 }
-    while index < children.count, children[index].position.key.compareBytes(with: key) <= 0 {
-      children[index].collect(key, into: &items)
+    var index = lastChild { $0.compareKey(with: wanted) < 0 }
+    while index < children.count, children[index].position.compareKey(with: wanted) <= 0 {
+      children[index].collect(wanted, into: &items)
       index += 1
     }
   }
@@ -229,9 +236,20 @@ extension ItemTree {
 struct ItemPosition: Sendable {
   let key: String
   let member: String
+  /// Settles most comparisons without a look at the strings.
+  private let prefix: NamePrefix
+
+  init(key: String, member: String) {
+    (self.key, self.member, prefix) = (key, member, NamePrefix(key))
+  }
+
+  @inline(__always)
+  func compareKey(with other: borrowing ItemPosition) -> Int {
+    prefix < other.prefix ? -1 : other.prefix < prefix ? 1 : key.compareBytes(with: other.key)
+  }
 
   static func < (first: ItemPosition, second: ItemPosition) -> Bool {
-    let order = first.key.compareBytes(with: second.key)
+    let order = first.compareKey(with: second)
     return (order == 0 ? first.member.compareBytes(with: second.member) : order) < 0
   }
 }

@@ -45,9 +45,7 @@ extension LiveView {
     /// - Parameter key: The key, as in ``LiveView/Item/key``.
     /// - Complexity: O(log n + the number of these items).
     public subscript(key: String) -> [Item] {
-      var items: [ItemTree.Item] = []
-      root?.collect(key, into: &items)
-      return items.map(Item.init)
+      root?.items(withKey: key).map(Item.init) ?? []
     }
 
     /// All values; O(n).

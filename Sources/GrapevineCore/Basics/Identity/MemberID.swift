@@ -67,7 +67,7 @@ package struct NameKey: Hashable, Sendable {
 }
 
 /// The first 16 bytes of a name, padded with zeros, which are enough to sort most names.
-package struct NamePrefix: Comparable {
+package struct NamePrefix: Comparable, Sendable {
   private var high: UInt64 = 0
   private var low: UInt64 = 0
 
