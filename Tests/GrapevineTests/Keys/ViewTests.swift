@@ -58,6 +58,22 @@ import Testing
     }
   }
 
+  @Test func `A view of all live members keeps a member until it has left`() async throws {
+    try await withTestCluster(size: 2, configure: tolerateStalls) { cluster in
+      let (first, last) = (cluster.nodes[0], cluster.nodes[1])
+      let online = first.view(withPrefix: users, among: .live)
+      try last.set(users["bob"], "desk")
+      try last.announceLeaving()
+      try last.set(users["eve"], "phone")
+      try await last.waitForReplication(timeout: testTimeout)
+      #expect(
+        online.current.keys == ["bob", "eve"] && first.view(withPrefix: users).current.isEmpty
+      )
+      try await last.leave()
+      try await cluster.until(online.current, timeout: testTimeout) { $0.isEmpty }
+    }
+  }
+
   @Test func `A member that is down leaves the view, and returns with its keys`() async throws {
     try await withTestCluster(size: 3) { cluster in
       let (first, last) = (cluster.nodes[0], cluster.nodes[2])

@@ -2,7 +2,7 @@ public import GrapevineCore
 
 /// A typed key: a key's name together with the type of its values.
 ///
-/// Each member has its own value for a key. ``Node/view(of:)`` shows the values of all members.
+/// Each member has its own value for a key. ``Node/view(of:among:)`` shows all members' values.
 ///
 /// ```swift
 /// let load = ClusterKey<Double>("load")
@@ -24,7 +24,7 @@ public struct ClusterKey<Value: Sendable>: Sendable {
   /// Creates a key without a value, which a member either has or lacks.
   public init(_ name: String) where Value == Void { self.init(name, codec: .empty) }
 
-  /// The key whose name is this key's name plus `suffix`, for use with ``Node/view(withPrefix:)``.
+  /// The key whose name is this key's name plus `suffix`, for use in a view of a prefix.
   public subscript(suffix: String) -> ClusterKey { ClusterKey(name + suffix, codec: codec) }
 }
 

@@ -1,7 +1,7 @@
 /// A typed view of the values of a key, or of all keys with a prefix, across the available members.
 ///
-/// A member, including this node, is available if it is live and isn't about to leave. Read
-/// ``current`` whenever you need the values, or loop over the view to follow changes:
+/// By default, a member is available if it is live and isn't about to leave. This node counts too.
+/// Read ``current`` whenever you need the values, or loop over the view to follow changes:
 ///
 /// ```swift
 /// let servers = node.view(of: ClusterKey<String>("service/web"))
@@ -51,10 +51,20 @@ public struct LiveView<Value: Sendable>: AsyncSequence, Sendable {
   }
 }
 
+/// The members whose keys a view includes.
+public enum ViewMembers: Sendable, Hashable {
+  /// The live members that aren't about to leave; these should get new work.
+  case staying
+  /// All live members; those that are about to leave may still have connected users.
+  case live
+}
+
 extension Node {
   /// A view of the value that each member has for `key`.
-  public func view<Value>(of key: ClusterKey<Value>) -> LiveView<Value> {
-    LiveView(source: ViewSource(.key(key.name), codec: key.codec, node: self))
+  public func view<Value>(of key: ClusterKey<Value>, among members: ViewMembers = .staying)
+    -> LiveView<Value>
+  {
+    LiveView(source: ViewSource(.key(key.name), of: members, codec: key.codec, node: self))
   }
 
   /// A view of all keys whose names start with the name of `prefix`; item keys omit the prefix.
@@ -65,7 +75,10 @@ extension Node {
   /// try node.set(users["bob"], "away")
   /// print(online.current["bob"].first?.member.name ?? "bob is offline")
   /// ```
-  public func view<Value>(withPrefix prefix: ClusterKey<Value>) -> LiveView<Value> {
-    LiveView(source: ViewSource(.prefix(prefix.name), codec: prefix.codec, node: self))
+  public func view<Value>(
+    withPrefix prefix: ClusterKey<Value>,
+    among members: ViewMembers = .staying
+  ) -> LiveView<Value> {
+    LiveView(source: ViewSource(.prefix(prefix.name), of: members, codec: prefix.codec, node: self))
   }
 }
