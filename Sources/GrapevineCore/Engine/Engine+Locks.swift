@@ -49,6 +49,22 @@ extension Engine {
       || locks.leaseOwner(of: claim.ring) == nil && locks.voting.isAlone(node)
   }
 
+  /// Returns the other member that has probably held this node's lock last, if it is live.
+  package func formerHolder(of id: LockID) -> MemberID? {
+    guard let key = locks.claims[id]?.holder ?? locks.memory.lastRival(for: id),
+      let slot = node.members.slot(of: key), node.members.isLive(slot)
+    else { return nil }
+    return node.members.id(inSlot: slot)
+  }
+
+  /// Returns whether nobody can have held a lock between this node's epoch `own` and `epoch`.
+  ///
+  /// Such a holder would have needed this node's promise first. If it had stopped waiting for this
+  /// node instead, it would have taken an epoch above `epoch`.
+  package func isNext(_ epoch: LockEpoch, after own: LockEpoch, of id: LockID) -> Bool {
+    locks.memory.isNext(epoch, after: own, of: id)
+  }
+
   /// Returns whether the node may take locks in a ring.
   package func canAcquireLocks(in ring: RingID? = nil, now: Instant) -> Bool {
     now >= locks.readyAt(in: ring, now: now)

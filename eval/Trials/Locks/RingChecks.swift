@@ -35,6 +35,8 @@ final class RingChecks {
   private unowned let trial: HandOverTrial
   private(set) var expectation = Expectation.faults
   private var grants: [LockID: (epoch: LockEpoch, holder: Int)] = [:]
+  /// Some grants before the last one, whose holders must not take the next for their successor.
+  private var earlierGrants: [LockID: [(holder: Int, epoch: LockEpoch)]] = [:]
   private var gapBeganAt: [LockID: Instant] = [:]
   /// The nodes that were paused for longer than some member's `suspicionGrace` allows.
   private var pausedTooLong: Set<Int> = []
@@ -170,6 +172,13 @@ extension RingChecks {
         node,
         "got \(name(of: id)) with epoch \(epoch) after node \(last.holder) had \(last.epoch)"
       )
+    }
+    for (former, own) in earlierGrants[id] ?? []
+    where simulation.read(former, { engine, _ in engine.isNext(epoch, after: own, of: id) }) {
+      fail(.fencing, former, "would hand over the state of \(name(of: id)) from epoch \(own)")
+    }
+    if let last = grants[id] {
+      earlierGrants[id] = (earlierGrants[id] ?? []).suffix(7) + [(last.holder, last.epoch)]
     }
     grants[id] = (epoch, node)
   }

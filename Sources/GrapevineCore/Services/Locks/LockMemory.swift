@@ -7,6 +7,10 @@ struct LockMemory: Sendable {
     var promisedAt: Instant = .zero
     /// The highest epoch that is known to have been granted.
     var granted: LockEpoch = 0
+    /// A granted epoch, and the first one that this node has promised after it.
+    var succession: (granted: LockEpoch, next: LockEpoch) = (0, 0)
+    /// The last other member to which this node has promised an epoch.
+    var rival: MemberKey?
   }
 
   private var records: [LockID: Record] = [:]
@@ -30,8 +34,15 @@ struct LockMemory: Sendable {
 
   func promiseTime(of id: LockID) -> Instant { records[id]?.promisedAt ?? .zero }
 
+  func lastRival(for id: LockID) -> MemberKey? { records[id]?.rival }
+
+  func isNext(_ epoch: LockEpoch, after granted: LockEpoch, of id: LockID) -> Bool {
+    records[id].map { $0.succession == (granted, epoch) } ?? false
+  }
+
   mutating func promise(_ id: LockID, _ epoch: LockEpoch, to owner: MemberKey, now: Instant) {
     var record = records[id] ?? makeRecord(for: owner)
+    if record.promised == record.granted { record.succession = (record.granted, epoch) }
     (record.promised, record.owner, record.promisedAt) = (epoch, owner, now)
     records[id] = record
     highest = max(highest, epoch)
@@ -94,7 +105,10 @@ extension LockMemory {
   /// Promises a request's epoch if it is the highest so far; only a later grant outbids a holder.
   mutating func answer(_ request: LockRequest, of peer: MemberKey, now: Instant) -> LockReply {
     let (id, epoch, known) = (request.id, request.epoch, epoch(of: request.id))
-    if epoch > known { promise(id, epoch, to: peer, now: now) }
+    if epoch > known {
+      promise(id, epoch, to: peer, now: now)
+      records[id]?.rival = peer
+    }
     if request.isHeld {
       recordGrant(id, epoch)
       if let granted = records[id]?.granted, granted > epoch, !Mutation.lockForgetsGrants.isEnabled
