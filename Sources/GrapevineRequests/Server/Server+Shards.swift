@@ -60,6 +60,9 @@ extension Server {
     gates[shard].unloadCallCount = max(0, gates[shard].unloadCallCount + difference)
   }
 
+  /// Returns false if a handler that changes the shard was cut off halfway.
+  package func isIntact(shard: Int) -> Bool { gates[shard].outdatedKeys.isEmpty }
+
   /// Returns false if the shard may have been saved or moved without a handler's changes.
   package func isInShard(_ number: Int) -> Bool { requests[number]?.isInShard == true }
 }

@@ -20,6 +20,8 @@ public final class LockRing: Sendable {
   private let terms: RingTerms
   private let joinedRings: Locked<ObjectList<LockRing>>
   private let driver: RingDriver
+  /// What a stop must wait for after the hand-over, while the node still answers calls.
+  let lastWork: Locked<(@Sendable () async -> Void)?> = Locked(nil)
 
   /// Creates a ring that the node hasn't joined yet; `drain` is nil if it has no drain period.
   init(node: Node, rules: RingRules, drain: Duration?, store: (any LockStore)?) throws(NodeError) {
@@ -280,7 +282,21 @@ extension LockRing {
   }
 
   /// Waits until this leaving node has handed over all locks, but those that wait for an `unlock`.
-  func waitForHandOver() async { try? await serve([]) { _ in } }
+  func waitForHandOver() async {
+    try? await serve([]) { _ in }
+    if !Task.isCancelled { await lastWork.withLock { $0 }?() }
+  }
+
+  /// Whether another member of the ring isn't about to leave.
+  var hasSuccessor: Bool { read { $0.view.members.contains { !$0.isSelf && !$0.isLeaving } } }
+
+  /// Waits until the ring has no successor, or the node has stopped.
+  func waitUntilAlone() async {
+    while case let count = peerPublisher.changeCount, hasSuccessor, hub.isMember, !Task.isCancelled
+    {
+      await peerPublisher.waitForChange(since: count)
+    }
+  }
 
   /// Waits for the end of the locks that other tasks have got from `lock`.
   func waitForUnlocks() async {

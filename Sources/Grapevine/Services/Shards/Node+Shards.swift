@@ -49,12 +49,65 @@ extension Node {
     answer: @escaping @Sendable @concurrent (Shard, _ key: String, Request) async throws -> Answer,
     unload: @escaping @Sendable @concurrent (Shard) async -> Void = { _ in }
   ) async throws {
+    let program = ShardServer.Program(
+      question: question,
+      handling: handling,
+      drain: drain,
+      load: { lock, _ in try await load(lock) },
+      answer: answer,
+      unload: unload
+    )
+    try await serve(program, majorityOf: majorityOf, store: store)
+  }
+
+  /// Answers `question` like ``serve(_:handling:majorityOf:drain:store:load:answer:unload:)``, and
+  /// hands each shard's state to its next holder.
+  ///
+  /// In a planned move, `handOver` runs after the shard's last request and before `unload`. Its
+  /// result of up to 1 GiB goes to the next holder only, whose `load` gets it.
+  ///
+  /// `load` gets nil after a crash, and whenever the value could be outdated. That is also so if
+  /// the former holder has another name for `state`, or the value doesn't decode. Only the
+  /// cluster's own locks can tell who held a shard last, so this call takes no `store`.
+  public func serve<Request, Answer, Shard: Sendable, State>(
+    _ question: ShardedQuestion<Request, Answer>,
+    handingOver state: ClusterKey<State>,
+    handling: RequestHandling<Request> = RequestHandling(),
+    majorityOf: Int? = nil,
+    drain: Duration? = nil,
+    load: @escaping @Sendable @concurrent (OwnershipLock, State?) async throws -> Shard,
+    answer: @escaping @Sendable @concurrent (Shard, _ key: String, Request) async throws -> Answer,
+    handOver: @escaping @Sendable @concurrent (Shard) async throws -> State,
+    unload: @escaping @Sendable @concurrent (Shard) async -> Void = { _ in }
+  ) async throws {
+    let decoder = ReportingDecoder(state.codec, hub: hub)
+    let program = ShardServer.Program(
+      question: question,
+      handling: handling,
+      drain: drain,
+      load: { lock, parcel in
+        let value = parcel.flatMap { try? decoder.decode($0, of: state.name, from: $1) }
+        return try await load(lock, value)
+      },
+      answer: answer,
+      unload: unload,
+      state: (state.name, { try state.codec.encode(await handOver($0), for: state.name) })
+    )
+    try await serve(program, majorityOf: majorityOf, store: nil)
+  }
+
+  private func serve<Request, Answer, Shard>(
+    _ program: ShardServer<Request, Answer, Shard>.Program,
+    majorityOf: Int?,
+    store: (any LockStore)?
+  ) async throws {
+    let question = program.question
     try question.validate()
-    try handling.validate()
+    try program.handling.validate()
     let shards = (0..<question.shardCount).map(question.shardName)
     var rules = try RingRules(prefix: question.name, sharing: shards, majorityOf: majorityOf)
     rules.loadsKeys = true
-    let ring = try LockRing(node: self, rules: rules, drain: drain, store: store)
+    let ring = try LockRing(node: self, rules: rules, drain: program.drain, store: store)
     services.withLock { $0.append(ring) }
     defer { services.withLock { $0.remove(ring) } }
     try await waitForSeeds()
@@ -67,14 +120,6 @@ extension Node {
           + "stop all its servers before you change the number"
       )
     }
-    let program = ShardServer.Program(
-      question: question,
-      handling: handling,
-      drain: drain,
-      load: load,
-      answer: answer,
-      unload: unload
-    )
     try await ring.run { try await ShardServer(program, node: self, ring: $0).run(shards: shards) }
   }
 

@@ -10,16 +10,21 @@ final class ShardServer<Request: Sendable, Answer: Sendable, Shard: Sendable>: S
     let question: ShardedQuestion<Request, Answer>
     let handling: RequestHandling<Request>
     let drain: Duration?
-    let load: @Sendable @concurrent (OwnershipLock) async throws -> Shard
+    let load: @Sendable @concurrent (OwnershipLock, Parcel?) async throws -> Shard
     let answer: @Sendable @concurrent (Shard, String, Request) async throws -> Answer
     let unload: @Sendable @concurrent (Shard) async -> Void
+    /// The name of the state that moves with a shard, and the closure that encodes it.
+    var state: (name: String, encode: @Sendable @concurrent (Shard) async throws -> [UInt8])?
   }
+
+  typealias Parcel = (bytes: [UInt8], sender: MemberID)
 
   private let program: Program
   private let node: Node
   private let ring: LockRing
   private let responder: Responder
   private let decoder: ReportingDecoder<Request>
+  private let parcels: ShardParcels?
 
   init(_ program: Program, node: Node, ring: LockRing) {
     (self.program, self.node, self.ring) = (program, node, ring)
@@ -30,12 +35,14 @@ final class ShardServer<Request: Sendable, Answer: Sendable, Shard: Sendable>: S
     rules.overtime = max(patience, Server.stuckThreshold)
     responder = Responder(topic: ring.prefix, rules: rules, handler: nil, sender: node.sender)
     decoder = ReportingDecoder(program.question.base.request, hub: node.hub)
+    parcels = program.state.map { ShardParcels(name: $0.name, node: node, ring: ring) }
   }
 
   func run(shards: [String]) async throws {
     node.start(responder)
     defer { node.hub.messages.changeReceivers { $0.remove(responder) } }
-    try await ring.serve(shards, onGrant: follow, hold)
+    func serve() async throws { try await ring.serve(shards, onGrant: follow, hold) }
+    if let parcels { try await parcels.serve(during: serve) } else { try await serve() }
   }
 }
 
@@ -64,7 +71,12 @@ extension ShardServer {
 
   @Sendable private func hold(_ lock: OwnershipLock) async {
     let number = number(of: lock)
-    guard let shard = await loadUntilCancelled(lock) else { return }
+    var parcel: Parcel?
+    if let parcels { parcel = await Task { await parcels.fetch(for: lock) }.value }
+    // If the shard moves on before it has loaded, the state goes along.
+    parcels?.store(parcel?.bytes, under: lock)
+    guard let shard = await loadUntilCancelled(lock, from: parcel.take()) else { return }
+    parcels?.store(nil, under: lock)
     responder.change { state, now in
       state.shards[number]?.handler = { [self] in await handle($0, with: shard, under: lock) }
       state.server.handleLoaded(shard: number, now: now)
@@ -84,7 +96,10 @@ extension ShardServer {
       // Closing a node stands for a crash, which gives no chance to save.
       guard !node.hub.isClosed else { return }
       let context = HandlerContext(.unload(shard: number), of: responder)
-      await HandlerContext.$current.withValue(context) { await program.unload(shard) }
+      await HandlerContext.$current.withValue(context) {
+        await handOver(shard, under: lock)
+        await program.unload(shard)
+      }
     }.value
     // Release the shard after unlocking, since its deinitializer can take any time.
     withExtendedLifetime(shard) {
@@ -92,7 +107,24 @@ extension ShardServer {
     }
   }
 
-  private func loadUntilCancelled(_ lock: OwnershipLock) async -> Shard? {
+  /// Keeps the shard's state for the next holder, unless it may be outdated.
+  private func handOver(_ shard: Shard, under lock: OwnershipLock) async {
+    guard let parcels, let encode = program.state?.encode, lock.isHeld, !lock.isRenewing,
+      ring.hasSuccessor, responder.read({ $0.isIntact(shard: number(of: lock)) })
+    else { return }
+    do {
+      let bytes = try await encode(shard)
+      guard bytes.count <= ShardParcels.sizeLimit, lock.isHeld else {
+        let reason = "its state has \(bytes.count) bytes: it must have at most 1 GiB, and be ready "
+        throw NodeError(.invalidValue, value: lock.key, reason: reason + "before the lock ends")
+      }
+      parcels.store(bytes, under: lock)
+    } catch {
+      parcels.report(error, under: lock)
+    }
+  }
+
+  private func loadUntilCancelled(_ lock: OwnershipLock, from parcel: Parcel?) async -> Shard? {
     let number = number(of: lock)
     defer { node.log.problems.end(.init(.stuck, ring.prefix, variant: "load")) }
     while lock.isInUse, !Task.isCancelled {
@@ -100,7 +132,7 @@ extension ShardServer {
         let delay = responder.read { $0.loadDelay(ofShard: number) }
         if delay > .zero { await node.loop.sleep(for: Duration(delay)) }
         try Task.checkCancellation()
-        return try await program.load(lock)
+        return try await program.load(lock, parcel)
       } catch {
         guard lock.isInUse || lock.isRenewing else { break }
         let reason = "\(error)"
