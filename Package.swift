@@ -10,6 +10,7 @@ let engine: [Target] = [
     name: "GrapevineRequests",
     dependencies: ["GrapevineCore", "GrapevineHandOver", "GrapevineSharding"]
   ),
+  .target(name: "GrapevineMaps", dependencies: ["GrapevineCore", "GrapevineHashing"]),
 ]
 
 /// What a program imports: nodes that run the engine on sockets.
@@ -20,8 +21,8 @@ let library: [Target] = [
   .target(
     name: "Grapevine",
     dependencies: [
-      "GrapevineCore", "GrapevineHandOver", "GrapevineRequests", "GrapevineSharding",
-      "GrapevineTransport",
+      "GrapevineCore", "GrapevineHandOver", "GrapevineMaps", "GrapevineRequests",
+      "GrapevineSharding", "GrapevineTransport",
     ]
   ),
   .target(name: "GrapevineFoundation", dependencies: ["Grapevine"]),
@@ -107,9 +108,8 @@ let evaluation: [Target] = [
   .target(
     name: "GrapevineTrials",
     dependencies: [
-      "GrapevineCore", "GrapevineHandOver", "GrapevineHashing", "GrapevineRequests",
-      "GrapevineSharding",
-      "GrapevineSimulation",
+      "GrapevineCore", "GrapevineHandOver", "GrapevineHashing", "GrapevineMaps",
+      "GrapevineRequests", "GrapevineSharding", "GrapevineSimulation",
     ],
     path: "eval/Trials"
   ),
@@ -192,6 +192,7 @@ let tests: [Target] = [
     name: "GrapevineRequestsTests",
     dependencies: ["GrapevineCore", "GrapevineRequests"]
   ),
+  .testTarget(name: "GrapevineMapsTests", dependencies: ["GrapevineCore", "GrapevineMaps"]),
   .testTarget(
     name: "GrapevineTransportTests",
     dependencies: ["GrapevineTesting", "GrapevineTransport", "GrapevineCore", "TestSupport"]

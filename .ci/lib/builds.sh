@@ -78,7 +78,7 @@ copy_package() {
 # Swift for the end of a manifest, which optimizes the library even in a debug build. Without it,
 # busy nodes need more than a core, and miss their deadlines on a busy machine.
 optimized_library='
-  let busy = ["", "Core", "HandOver", "Hashing", "Requests", "Sharding", "Transport"]
+  let busy = ["", "Core", "HandOver", "Hashing", "Maps", "Requests", "Sharding", "Transport"]
     .map { "Grapevine" + $0 }
   for target in package.targets where busy.contains(target.name) {
     target.swiftSettings = (target.swiftSettings ?? []) + [.unsafeFlags(["-O"])]

@@ -9,7 +9,7 @@ declare -A parts=(
   [everything]='.'
   [manual]='.*[.]md$|docs/images/'
   [examples]='docs/(examples|cart-service|hummingbird-node|kubernetes)/'
-  [library]='Sources/(CGrapevineLinux|Grapevine(Core|Foundation|HandOver|Hashing|Requests|Sharding|Simulation|Testing|Transport)?)/'
+  [library]='Sources/(CGrapevineLinux|Grapevine(Core|Foundation|HandOver|Hashing|Maps|Requests|Sharding|Simulation|Testing|Transport)?)/'
   [integrations]='Sources/Grapevine(Encryption|Etcd|GRPC|ServiceLifecycle|SwiftLog|SwiftMetrics|Tracing)/'
   [command]='Sources/(CGrapevineChild|Grapevine(Command|CommandLine|Encryption|Main))/'
   # eval also links the command, but no simulation calls it. A test of the architecture checks that.

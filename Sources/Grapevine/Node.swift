@@ -41,6 +41,8 @@ public final class Node: Sendable {
   let joinedRings: Locked<ObjectList<LockRing>> = Locked(ObjectList())
   /// The rings of the sharded services, also while they wait for the seeds.
   let services: Locked<ObjectList<LockRing>> = Locked(ObjectList())
+  /// The drivers of the shared maps, by name.
+  let maps: Locked<[NameKey: any Sendable]> = Locked([:])
   package let loop: Loop
   let log: NodeLog
   let watcherQueueLimit: Int

@@ -20,12 +20,13 @@ private let arrows = [
   Arrow("Sources/GrapevineSharding", ["GrapevineHashing"]),
   Arrow("Sources/GrapevineHandOver", ["GrapevineCore", "GrapevineSharding"]),
   Arrow("Sources/GrapevineRequests", ["GrapevineCore", "GrapevineHandOver", "GrapevineSharding"]),
+  Arrow("Sources/GrapevineMaps", ["GrapevineCore", "GrapevineHashing"]),
   Arrow("Sources/GrapevineSimulation", ["GrapevineCore", "GrapevineHashing"]),
   Arrow(
     "eval/Trials",
     [
       "GrapevineCore", "GrapevineHandOver", "GrapevineHashing", "GrapevineSharding",
-      "GrapevineRequests", "GrapevineSimulation",
+      "GrapevineMaps", "GrapevineRequests", "GrapevineSimulation",
     ]
   ),
   Arrow(
@@ -43,7 +44,7 @@ private let arrows = [
     "Sources/Grapevine",
     [
       "GrapevineCore", "GrapevineHandOver", "GrapevineTransport", "GrapevineSharding", "Glibc",
-      "GrapevineRequests", "Synchronization",
+      "GrapevineMaps", "GrapevineRequests", "Synchronization",
     ]
   ),
   Arrow("Sources/GrapevineFoundation", ["FoundationEssentials", "Grapevine"]),

@@ -10,7 +10,7 @@ import Testing
     "CLOCK_REALTIME", "gettimeofday", "time(nil", "SystemClock", "WallClock.",
   ]
 
-  @Test func `is read only for generations, log lines, the status page and the change feed`() {
+  @Test func `is read only for generations, the start of a map, and what people read`() {
     var places: [String] = []
     for file in SourceTree.swiftFiles(under: "Sources") {
       for line in file.codeLines {
@@ -24,6 +24,7 @@ import Testing
         "Sources/Grapevine/Diagnostics/Logging/LogTime.swift: WallClock.",
         "Sources/Grapevine/Diagnostics/StatusPage/ChangeJournal.swift: WallClock.",
         "Sources/Grapevine/Diagnostics/StatusPage/ClusterView.swift: WallClock.",
+        "Sources/Grapevine/Keys/Maps/MapDriver.swift: WallClock.",
         "Sources/Grapevine/Node.swift: WallClock.",
         "Sources/GrapevineCommand/Queries/ChangeFeed.swift: WallClock.",
         "Sources/GrapevineTransport/MonotonicClock.swift: CLOCK_REALTIME",

@@ -64,6 +64,7 @@ private struct Exception: Sendable {
     SourceTree.swiftFiles(
       under: "Sources/GrapevineCore",
       "Sources/GrapevineHandOver",
+      "Sources/GrapevineMaps",
       "Sources/GrapevineRequests",
       "Sources/GrapevineSharding",
       "Sources/GrapevineSimulation",

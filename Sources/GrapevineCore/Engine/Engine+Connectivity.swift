@@ -15,6 +15,9 @@ extension Engine {
   /// The same, except for the survivor of a pair, whose messages must go on.
   var isCutOff: Bool { node.livePeerCount == 0 && (isSeeking || minority.isInMinority) }
 
+  /// Whether the members that have fallen silent may take themselves for the cluster.
+  package var isOutweighed: Bool { minority.isOutweighed }
+
   private var isSeeking: Bool { isInFirstContact || joins.joining.search.isActive }
 
   /// Why the node still searches; nil if it doesn't.

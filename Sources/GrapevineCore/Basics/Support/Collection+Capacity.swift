@@ -1,5 +1,5 @@
 /// A collection that keeps its storage when elements are removed.
-protocol CapacityKeeping: Collection {
+package protocol CapacityKeeping: Collection {
   var capacity: Int { get }
   /// Returns a copy with storage of its own, sized for the current elements.
   func compacted() -> Self
@@ -10,23 +10,25 @@ extension CapacityKeeping {
   ///
   /// - Complexity: Amortized O(1) for each removed element.
   @inline(__always)
-  mutating func releaseSpareCapacity() {
+  package mutating func releaseSpareCapacity() {
     if capacity > 4 * count + 16 { self = compacted() }
   }
 }
 
 extension Array: CapacityKeeping {
-  func compacted() -> Self { map { $0 } }
+  package func compacted() -> Self { map { $0 } }
 }
 
 extension ContiguousArray: CapacityKeeping {
-  func compacted() -> Self { ContiguousArray(lazy.map { $0 }) }
+  package func compacted() -> Self { ContiguousArray(lazy.map { $0 }) }
 }
 
 extension Dictionary: CapacityKeeping {
-  func compacted() -> Self { Dictionary(uniqueKeysWithValues: lazy.map { ($0.key, $0.value) }) }
+  package func compacted() -> Self {
+    Dictionary(uniqueKeysWithValues: lazy.map { ($0.key, $0.value) })
+  }
 }
 
 extension Set: CapacityKeeping {
-  func compacted() -> Self { Set(lazy.map { $0 }) }
+  package func compacted() -> Self { Set(lazy.map { $0 }) }
 }

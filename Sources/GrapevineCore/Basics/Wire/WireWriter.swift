@@ -20,7 +20,7 @@ extension [UInt8] {
   }
 
   /// Appends the length of `text` as LEB128, and then its UTF-8.
-  mutating func appendText(_ text: String) {
+  package mutating func appendText(_ text: String) {
     appendVarint(UInt64(text.utf8.count))
     self += text.utf8
   }
