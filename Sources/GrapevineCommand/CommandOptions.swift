@@ -117,10 +117,10 @@ extension CommandOptions {
     node.controlPath.map { ControlClient(path: $0, style: style, timeout: timeout) }
   }
 
-  /// Returns the second operand, or standard input if that is `-`.
-  func payload() throws -> [UInt8] {
-    guard operands.dropFirst().first == "-" else {
-      return (operands + trailing).dropFirst().first?.bytes ?? []
+  /// Returns the operand at `index`, or standard input if that is `-`.
+  func payload(at index: Int = 1) throws -> [UInt8] {
+    guard operands.dropFirst(index).first == "-" else {
+      return (operands + trailing).dropFirst(index).first?.bytes ?? []
     }
     let limit = ClusterMessage.payloadSizeLimit
     let bytes = try StandardInput.readToEnd(atMost: limit + 1)

@@ -74,7 +74,7 @@ enum Invocation {
     switch command {
     case .lead: return try LeadCommand(options).run()
     case .watch where !options.keys.isEmpty: return try WatchCommand(options).run()
-    case .set, .delete, .reload, .leave, .broadcast, .ask, .reach, .recover:
+    case .set, .delete, .reload, .leave, .broadcast, .ask, .map, .reach, .recover:
       guard options.controlClient != nil || !Subcommand.changes.contains(command) else {
         let advice = "as in: grapevine \(command.example)"
         throw UsageError("\(command) needs --control PATH or GRAPEVINE_CONTROL, \(advice)")
@@ -122,7 +122,7 @@ extension Invocation {
       section("commands that read a node's status page or control socket:", Subcommand.queries),
       section(
         "commands that join the cluster, or use a control socket:",
-        [.broadcast, .ask, .reach, .recover]
+        [.broadcast, .ask, .map, .reach, .recover]
       ),
       section("commands that change a node through its control socket:", Subcommand.changes),
     ]

@@ -3,7 +3,7 @@ internal import GrapevineCommandLine
 /// The commands of `grapevine` other than `node`, with their help texts.
 enum Subcommand: String, CaseIterable, Sendable {
   case doctor, members, watch, get, status, locks, topics
-  case lead, broadcast, ask, reach, recover
+  case lead, broadcast, ask, map, reach, recover
   case set, delete, reload, leave
 
   /// The commands that read a status page.
@@ -21,6 +21,7 @@ enum Subcommand: String, CaseIterable, Sendable {
     case .get: "get HOST:PORT MEMBER [KEY]"
     case .lead: "lead NAME -- COMMAND…"
     case .broadcast, .ask: "\(self) TOPIC [TEXT]"
+    case .map: "map ACTION MAP [KEY [VALUE]]"
     case .reach: "reach MEMBER"
     case .set: "set KEY VALUE"
     case .delete: "delete KEY"
@@ -36,6 +37,7 @@ enum Subcommand: String, CaseIterable, Sendable {
     case .lead: "lead --join web-1:7000 scheduler -- ./scheduler"
     case .broadcast: "broadcast --join web-1:7000 deploy v42"
     case .ask: "ask --join web-1:7000 load"
+    case .map: "map --join web-1:7000 set flags/ beta true"
     case .reach: "reach --join web-1:7000 db-1"
     case .recover: "recover --join web-1:7000"
     case .set: "set --control /run/grapevine/control role db"
@@ -56,6 +58,7 @@ enum Subcommand: String, CaseIterable, Sendable {
     case .lead: "Runs a command on one host at a time."
     case .broadcast: "Sends a message to all members."
     case .ask: "Asks members, and prints their answers."
+    case .map: "Reads, changes or watches a shared map."
     case .reach: "Says by which ways a member answers."
     case .recover: "Goes on without voters that are gone."
     case .set: "Sets a key of the node."
@@ -110,6 +113,12 @@ enum Subcommand: String, CaseIterable, Sendable {
     case .broadcast:
       "Waits until all members have the message. \(payloadHelp)"
     case .ask: "Asks all members by default. grapevine node --on answers. \(payloadHelp)"
+    case .map:
+      """
+      The actions are get MAP [KEY], set MAP KEY VALUE, delete MAP KEY and watch MAP. A change \
+      returns when all members have it. Every grapevine node then keeps the map. With - as VALUE, \
+      set reads standard input. A pipe or file gets the exact bytes of one key's value.
+      """
     case .reach: "Tries MEMBER by packet, by stream and through relays."
     case .recover:
       """
@@ -149,6 +158,7 @@ enum Subcommand: String, CaseIterable, Sendable {
           "None answered, or one failed."
         )
       case .doctor: ("All members answered, and all is well.", "There is a problem.")
+      case .map: ("It is done.", "The map has no such key, or the cluster didn't confirm a change.")
       case .reach: ("The member answers packets and streams.", "It doesn't.")
       case .recover:
         ("The cluster can take locks.", "The node could not join, or can't be reached.")

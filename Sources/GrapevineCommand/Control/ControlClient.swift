@@ -29,6 +29,7 @@ struct ControlClient: PageSource {
   {
     // The node may wait that long for its join, and then for the members.
     var limit: Duration? = request.clusterTimeout.map { $0 * 2 + .seconds(1) } ?? timeout
+    if case .map(let request) = request, request.action == .watch { limit = nil }
     if request == .leave {
       // Make sure that the node runs, because a leave can take much longer than the timeout.
       _ = try self.request("/live")

@@ -7,7 +7,7 @@ internal import GrapevineCommandLine
 struct ControlLine: Sendable {
   enum Verb: String, Sendable {
     // Requests.
-    case set, delete, reload, leave, broadcast, ask, reach, recover, page, values
+    case set, delete, reload, leave, broadcast, ask, map, reach, recover, page, values
     // Sent after `values`: the problem of a watcher's command, or an empty word if it has none.
     case problem
     // Replies. `part` continues in the next line, so that no line is long.

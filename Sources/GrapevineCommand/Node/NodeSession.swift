@@ -117,6 +117,7 @@ extension NodeSession {
       for entry in member.entries { output.emit(set: entry, of: member.id) }
     }
     Task { await follow(notices) }
+    Task { await KeptMaps.follow(on: node) }
     try signals.handle(reload: keys?.handleSignal) { [self] number in
       let name = StopSignals.name(number)
       let text = "on \(name); a second signal ends the process at once"

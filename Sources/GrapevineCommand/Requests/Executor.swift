@@ -78,6 +78,7 @@ final class Executor: Sendable {
       return call { try await self.deliver(payload, on: topic, timeout: timeout) }
     case .poll(let topic, let payload, let names, let keys, let timeout):
       return { try await self.poll(payload, on: topic, names: names, keys: keys, timeout: timeout) }
+    case .map(let request): return { try await self.run(request) }
     case .reach(let name, let timeout): return { try await self.reach(name, timeout: timeout) }
     case .recover(let timeout): return call { try await self.recover(timeout: timeout) }
     }

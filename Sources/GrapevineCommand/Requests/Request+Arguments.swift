@@ -19,6 +19,7 @@ extension Request {
         mode: variables.value(of: "--encryption").operandText()
       )
     case (.reach, 1): self = try .reach(name: words[0].operandText(), timeout: options.timeout)
+    case (.map, 2...4): self = try .map(MapRequest(options))
     case (.recover, 0): self = .recover(timeout: options.timeout)
     case (.broadcast, 1...2), (.ask, 1...2):
       let topic = try words[0].operandText()

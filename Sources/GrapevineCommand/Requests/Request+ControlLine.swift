@@ -11,6 +11,10 @@ extension Request {
     case (.reload, 2): self = try .reload(keyFile: words[0].text(), mode: words[1].text())
     case (.page, 1): self = try .page(path: words[0].text())
     case (.recover, 1): try self.init(.recover, CommandOptions(words, of: .recover))
+    case (.map, _):
+      let options = try CommandOptions(words, of: .map)
+      guard options.operands.isEmpty else { throw Subcommand.map.usageError }
+      try self.init(.map, options)
     case (.broadcast, _), (.ask, _), (.reach, _):
       let command: Subcommand = verb == .ask ? .ask : verb == .reach ? .reach : .broadcast
       let options = try CommandOptions(words, of: command)
@@ -40,6 +44,9 @@ extension Request {
     case .poll(let topic, let payload, let names, let keys, _):
       let filters = names.map { "--to=\($0)" } + keys.map { "--key=\($0)" }
       return line(.ask, filters + ["--", topic], payload)
+    case .map(let request):
+      let words = ["--", request.action.rawValue, request.name] + [request.key].compactMap(\.self)
+      return request.action == .set ? line(.map, words, request.value) : line(.map, words)
     case .reach(let name, _): return line(.reach, ["--", name])
     case .recover: return line(.recover, [])
     case .members, .metrics, .prometheus, .help, .show, .listen, .broadcast, .send, .ask, .answer:

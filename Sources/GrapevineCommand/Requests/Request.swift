@@ -23,6 +23,7 @@ enum Request: Sendable, Equatable {
   case deliver(topic: String, payload: [UInt8], timeout: Duration)
   /// Asks the members with these `names`, or else those with all `keys`, and fails if one does.
   case poll(topic: String, payload: [UInt8], names: [String], keys: [String], timeout: Duration)
+  case map(MapRequest)
   case reach(name: String, timeout: Duration)
   case recover(timeout: Duration)
 
@@ -32,6 +33,7 @@ enum Request: Sendable, Equatable {
     case .deliver(_, _, let timeout), .poll(_, _, _, _, let timeout), .reach(_, let timeout),
       .recover(let timeout):
       timeout
+    case .map(let request): request.timeout
     default: nil
     }
   }
