@@ -17,6 +17,7 @@ patience=$((1800 + seeds)) evaluated simulate-locks --seed "$fresh" --runs "$see
 patience=$((1800 + seeds)) evaluated simulate-locks --majority --seed "$fresh" --runs "$seeds"
 patience=$((1800 + seeds)) evaluated simulate-locks --islands --seed "$fresh" --runs "$seeds"
 patience=$((1800 + seeds)) evaluated simulate-messages --seed "$fresh" --runs "$seeds"
+patience=$((1800 + seeds)) evaluated simulate-maps --seed "$fresh" --runs "$seeds"
 patience=$((1800 + seeds)) evaluated survey --nodes 64 --seed "$fresh" --runs "$seeds"
 patience=$((1800 + seeds)) evaluated survey-services --seed "$fresh" --runs "$seeds"
 patience=$((1800 + seeds)) evaluated survey-services --bank --seed "$fresh" --runs "$seeds"

@@ -31,6 +31,7 @@ same_twice simulate-locks --runs 25
 same_twice simulate-locks --majority --runs 25
 same_twice simulate-locks --islands --runs 25
 same_twice simulate-messages --runs 15
+same_twice simulate-maps --runs 25
 same_twice compare losses --nodes 16 --runs 10
 same_twice survey --nodes 16 --runs 10
 evaluated survey --nodes 48 --runs 100
@@ -44,4 +45,5 @@ evaluated simulate --seed 0 --seeds 56
 evaluated simulate-locks --runs 100
 evaluated simulate-locks --majority --runs 100
 evaluated simulate-messages --runs 50
+evaluated simulate-maps --runs 200
 pinned_seeds_pass

@@ -82,7 +82,9 @@ import Testing
       let lines = Evaluation.heading(options)
       #expect(lines.allSatisfy { $0.count <= 80 })
       let hasSeed = lines.contains { $0.hasSuffix("seed 18446744073709551615") }
-      #expect(hasSeed == ![.bench, .handover, .ring, .exits, .peers, .reads].contains(scenario))
+      #expect(
+        hasSeed == ![.bench, .handover, .ring, .exits, .peers, .reads, .calls].contains(scenario)
+      )
     }
     #expect(Evaluation.heading(Options(scenario: .propagate)).count == 2)
     #expect(TextLayout.listed(["one two", "three", "four"], 15) == ["one two, three,", "four"])

@@ -29,7 +29,9 @@ enum Program {
 
   private static func run(_ options: Options) throws -> CInt {
     if options.scenario == .simulate { return try Simulate.run(options) }
-    if [.simulateMessages, .simulateLocks, .survey, .surveyServices].contains(options.scenario) {
+    if [.simulateMessages, .simulateMaps, .simulateLocks, .survey, .surveyServices].contains(
+      options.scenario
+    ) {
       TrapReport.install()
     }
     if options.scenario == .bench { try Bench.validate(options) }
@@ -41,7 +43,7 @@ enum Program {
     }
     // Don't start the signal thread with `--operations`, because a process that runs under
     // callgrind must stay single-threaded.
-    if [.processes, .exits, .peers, .report, .bench].contains(options.scenario),
+    if [.processes, .exits, .peers, .report, .bench, .calls].contains(options.scenario),
       options.operations == nil
     {
       try TemporaryFolder.removeAllOnSignal()
@@ -63,6 +65,8 @@ enum Program {
     case .messages where measurement.options.overloadsCalls: try CallOverload.run(measurement)
     case .messages: try MessageLoad(measurement).run()
     case .simulateMessages: try SimulateMessages.run(measurement)
+    case .simulateMaps: try SimulateMaps.run(measurement)
+    case .calls: try Calls.run(measurement)
     case .simulateLocks: try SimulateLocks.run(measurement)
     case .survey: try Survey(measurement.options).run(measurement.progress)
     case .surveyServices: try ServiceSurvey.run(measurement)

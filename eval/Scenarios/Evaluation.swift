@@ -56,7 +56,8 @@ package enum Evaluation {
     case .scale: try ScaleSweep(measurement).run()
     case .messages: throw CommandError("messages needs real nodes")
     case .simulate, .locks, .handover, .shard, .bench, .processes, .report, .simulateMessages,
-      .simulateLocks, .ring, .exits, .peers, .survey, .surveyServices, .zones, .reads, .leases:
+      .simulateLocks, .ring, .exits, .peers, .survey, .surveyServices, .zones, .reads, .leases,
+      .calls, .simulateMaps:
       throw CommandError("\(measurement.options.scenario.rawValue) has no cluster")
     }
   }

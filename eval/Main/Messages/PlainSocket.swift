@@ -1,11 +1,12 @@
 internal import Glibc
 internal import GrapevineCommandLine
+internal import GrapevineTransport
 
 /// A blocking loopback TCP socket that sends length-prefixed messages, each acknowledged by one
 /// byte.
-final class PlainSocket {
+final class PlainSocket: Sendable {
   private let descriptor: CInt
-  private var buffer: [UInt8] = []
+  private let buffer: Locked<[UInt8]> = Locked([])
 
   /// The receive timeout, laid out as a `timeval`.
   ///
@@ -42,27 +43,50 @@ final class PlainSocket {
 
   /// Sends a message, and waits for its acknowledgment.
   func send(_ payload: [UInt8]) throws {
-    try write((0..<4).map { UInt8(truncatingIfNeeded: payload.count >> (8 * $0)) }, flags: MSG_MORE)
-    try write(payload)
+    try post(payload)
     guard try read(1) else { throw CommandError("the plain socket was closed") }
   }
 
   /// Reads and acknowledges a message, or returns false at the end of the stream.
   func receive() throws -> Bool {
-    guard try read(4), try read(buffer[..<4].reversed().reduce(0) { $0 << 8 | Int($1) }) else {
-      return false
-    }
+    guard let size = try readSize(), try read(size) else { return false }
     try write([1])
     return true
+  }
+
+  /// Sends a message without waiting.
+  func post(_ payload: [UInt8]) throws {
+    try write((0..<4).map { UInt8(truncatingIfNeeded: payload.count >> (8 * $0)) }, flags: MSG_MORE)
+    try write(payload)
+  }
+
+  /// Returns the next message in a new array, or nil at the end of the stream.
+  func next() throws -> [UInt8]? {
+    guard let size = try readSize() else { return nil }
+    return [UInt8](unsafeUninitializedCapacity: size) {
+      $1 = max(0, recv(descriptor, $0.baseAddress, size, CInt(MSG_WAITALL)))
+    }
+  }
+
+  /// Has reads wait without a limit.
+  func removeTimeout() {
+    var timeout = (seconds: 0, microseconds: 0)
+    setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &timeout, socklen_t(MemoryLayout<timeval>.size))
   }
 
   private func write(_ bytes: [UInt8], flags: Int = 0) throws {
     try Self.check(Glibc.send(descriptor, bytes, bytes.count, CInt(flags | MSG_NOSIGNAL)))
   }
 
+  private func readSize() throws -> Int? {
+    try read(4) ? buffer.withLock { $0[..<4].reversed().reduce(0) { $0 << 8 | Int($1) } } : nil
+  }
+
   private func read(_ count: Int) throws -> Bool {
-    if buffer.count < count { buffer = Array(repeating: 0, count: count) }
-    return try Self.check(recv(descriptor, &buffer, count, CInt(MSG_WAITALL))) == count
+    try buffer.withLock { buffer in
+      if buffer.count < count { buffer = Array(repeating: 0, count: count) }
+      return try Self.check(recv(descriptor, &buffer, count, CInt(MSG_WAITALL))) == count
+    }
   }
 
   private static func open() throws -> PlainSocket {

@@ -71,7 +71,7 @@ package struct Options: Sendable, Equatable {
 
   package init(scenario: Scenario) {
     self.scenario = scenario
-    let isReal = [.processes, .exits, .peers, .handover, .ring, .messages, .reads].contains(
+    let isReal = [.processes, .exits, .peers, .handover, .ring, .messages, .reads, .calls].contains(
       scenario
     )
     network = isReal ? .loopback : .simulated

@@ -135,6 +135,19 @@ extension Scenario {
     a flood takes over twice the time or 1.5 times the bytes of its payload. The counts are sums \
     over the runs that passed. Each failure prints the command that repeats it.
     """,
+    .simulateMaps: """
+    Runs the production engine and map in a simulator, with one seed per run, starting at --seed. \
+    Members set and delete keys while they are killed, replaced, paused and cut off, some for long \
+    enough that the others drop tombstones. Their wall clocks differ by weeks. A run fails if the \
+    members don't agree in the end, if a newcomer or any other member lacks an acknowledged write, \
+    or if a deleted key returns. Each failure prints the command that repeats it.
+    """,
+    .calls: """
+    Times each call on three real nodes in one process, in turns with its floor. The floor of a \
+    local call is a dictionary behind a mutex. That of the others is the same bytes over bare TCP, \
+    with a task at each end. The floor of the command is its start. Its rows need the program \
+    grapevine in the same folder as eval.
+    """,
     .simulateLocks: """
     Runs the production engine and hand-over in a simulator, with one seed per run, starting at \
     --seed. Workers serve the keys of a ring; their work is quick, slow, stuck or throws. They \

@@ -2,8 +2,9 @@
 package enum Scenario: String, Sendable, CaseIterable {
   case propagate, discover, bootstrap, detect, idle, sync, partition, churn, load
   case simulate, shard, locks, handover, ring, bench, processes, compare, report, scale, messages
-  case exits, peers, survey, zones, reads, leases
+  case exits, peers, survey, zones, reads, leases, calls
   case simulateMessages = "simulate-messages"
+  case simulateMaps = "simulate-maps"
   case simulateLocks = "simulate-locks"
   case surveyServices = "survey-services"
 
@@ -45,6 +46,7 @@ package enum Scenario: String, Sendable, CaseIterable {
     case .handover: ("waits for locks, and gaps between holders, as members change", 8, nil)
     case .ring: ("time, traffic and memory of a lock ring with many keys", 20, nil)
     case .reads: ("the cost of reads, and their longest wait during large work", 1_000, 3)
+    case .calls: ("the time of each call, beside the least that its work takes", 3, nil)
     case .bench: ("microbenchmarks: instructions, allocations and time", 2, nil)
     case .processes: ("nodes in separate processes: memory, traffic and a crash", 151, nil)
     case .exits: ("time until all know of a killed process, beside Erlang", 12, 5)
@@ -54,16 +56,19 @@ package enum Scenario: String, Sendable, CaseIterable {
     case .scale: ("clusters from 64 to many nodes, beside a model's predictions", 1_000, 10)
     case .messages: ("time until all real nodes have a broadcast", 64, nil)
     case .simulateMessages: ("messages under crashes, restarts, partitions and loss", 24, 100)
+    case .simulateMaps: ("shared maps under kills, rollouts, cuts and wrong clocks", 8, 100)
     case .simulateLocks: ("lock rings under all faults, with five promises checked", 6, 100)
     case .surveyServices: ("random services, with and without overload protection", 4, 100)
     }
   }
 
   /// The scenarios that accept neither `--nodes` nor `--seed`.
-  static let fixed = [Scenario.bench, .handover]
+  static let fixed = [Scenario.bench, .handover, .calls]
 
   /// The scenarios that derive the number of nodes from the random seed.
-  static let seededTrials = [Scenario.locks, .simulateMessages, .simulateLocks, .surveyServices]
+  static let seededTrials = [
+    Scenario.locks, .simulateMessages, .simulateMaps, .simulateLocks, .surveyServices,
+  ]
 
   /// The scenarios that accept `--writers`, and run a ``Workload``.
   static let withWorkload: [Scenario] = [.propagate, .detect, .load]

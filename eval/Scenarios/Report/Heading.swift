@@ -38,6 +38,8 @@ extension Evaluation {
     case .locks:
       return ["2 to \(nodes)", "simulated", "\(duration) each", "loss up to 20 %", extent, seed]
     case .simulateMessages: return ["2 to \(nodes)", "simulated", "loss up to 25 %", extent, seed]
+    case .simulateMaps: return ["2 to \(nodes)", "simulated", "loss up to 20 %", extent, seed]
+    case .calls: return [nodes, "loopback", "times are medians"]
     case .survey: return ["3 to \(nodes)", "simulated", "loss up to 2 %", extent, seed]
     case .surveyServices: return ["1 to \(options.nodes) servers", "simulated", extent, seed]
     case .simulateLocks:
