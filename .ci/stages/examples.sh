@@ -19,7 +19,6 @@ compiled "the documentation" "${consumer[@]}" --scratch-path .build --build-test
 tested swift test --skip-build --disable-xctest "${consumer[@]}" --scratch-path .build
 
 shows ThreeNodes '^web-2#.* is down$' '^1 of 1 acknowledged: web-1#'
-shows ConfigRollout '^all run with 3 retries$' '^web-2 takes over 5 retries$'
 shows WorkSharding '^worker-. ends its work$'
 shows CacheInvalidation '^web-3 still caches ..user/2..$'
 shows FileSearch '^store-2 has a.txt: hello$' '^no answer: store-3#'
@@ -27,6 +26,7 @@ shows RollingCommand '^worker-2 runs v2$' '^stopped: worker-3#.*DiskFull' '^work
 timeout 120 Tests/Scenes/first-program.sh .build/debug/FirstProgram
 timeout 300 Tests/Scenes/member-watcher.sh .build/debug/MemberWatcher
 timeout 300 Tests/Scenes/services.sh .build/debug
+timeout 300 Tests/Scenes/shared-state.sh .build/debug
 in_own_network timeout 120 docs/examples/three-terminals.sh "$PWD/.build/debug/grapevine"
 
 # Code that needs a trait must get an error that names the trait, and an async watcher a warning.

@@ -12,13 +12,14 @@ let settings: [SwiftSetting] = [
 
 let programs = [
   "CacheInvalidation": "cache-invalidation.swift",
-  "ConfigRollout": "config-rollout.swift",
+  "FeatureFlags": "feature-flags.swift",
   "FileSearch": "file-search.swift",
   "FirstProgram": "first-program.swift",
   "LeaderElection": "leader-election.swift",
   "MemberWatcher": "member-watcher.swift",
   "Pod": "pod.swift",
   "Presence": "presence.swift",
+  "RateLimiter": "rate-limiter.swift",
   "RollingCommand": "rolling-command.swift",
   "ServiceRegistry": "service-registry.swift",
   "ShardWorker": "shard-worker.swift",
@@ -37,7 +38,7 @@ let package = Package(
   targets: programs.filter { ($0.key == "Pod") == buildsPod }.map { name, file in
     .executableTarget(
       name: name,
-      dependencies: (["Grapevine"] + (buildsPod ? ["GrapevineEncryption"] : []))
+      dependencies: ["Grapevine", buildsPod ? "GrapevineEncryption" : "GrapevineFoundation"]
         .map { .product(name: $0, package: "Grapevine") },
       path: "Examples",
       exclude: ["three-terminals.sh"] + programs.values.filter { $0 != file },
