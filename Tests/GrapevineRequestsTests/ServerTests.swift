@@ -56,6 +56,17 @@ struct ServerTests {
     #expect(peak(connectionCount: 1_000, limit: 16) == 16)
   }
 
+  @Test(arguments: [false, true])
+  func `Without a stated limit, slow handlers all run, unless one was quick`(isOneQuick: Bool) {
+    var bench = Bench { ($0.runLimit, $0.shardCount, $0.queueLimit.count) = (nil, nil, 1_000) }
+    for _ in 0..<100 { bench.ask("", timeout: 8) }
+    bench.run(for: 0.9)
+    #expect(bench.started.count == 16)
+    if isOneQuick { bench.end(bench.started[0].number) }
+    bench.run(for: 0.2)
+    #expect(bench.started.count == (isOneQuick ? 17 : 100))
+  }
+
   @Test(arguments: [4, 40])
   func `Without a stated limit, few handlers wait for their pool`(connectionCount: Int) {
     let peak: Int = peak(connectionCount: connectionCount, limit: nil)

@@ -14,8 +14,11 @@ struct RunWindow: Sendable {
     var isSlow: Bool = false
   }
 
-  /// The most handlers that should work at once.
-  private(set) var count: Int = Self.minimum
+  /// When the window opens wholly, unless a handler returns first.
+  ///
+  /// Rounds of handlers that are slow even on an idle server would outlast the waiting questions.
+  private(set) var opensAt: Instant = .never
+  private var count: Int = Self.minimum
   private var round: Round = Round()
   /// The mean time of a handler in the last round with the smallest window.
   private var baseline: TimeAmount = .zero
@@ -24,14 +27,19 @@ struct RunWindow: Sendable {
 
   private var roundSize: Int { max(2 * Self.minimum, count / 2) }
 
-  mutating func recordStart(of number: Int, hasWaiters: Bool) {
+  /// Returns the most handlers that should work at once.
+  func limit(at now: Instant) -> Int { now >= opensAt ? .max : count }
+
+  mutating func recordStart(of job: Job, isAlone: Bool, hasWaiters: Bool, now: Instant) {
+    if isAlone { opensAt = now.advanced(by: job.call.timeout.eighth) }
     guard round.startedCount < roundSize, hasWaiters || count > Self.minimum else { return }
-    round.open.insert(number)
+    round.open.insert(job.number)
     round.startedCount += 1
   }
 
   /// Records that a handler has returned or timed out.
   mutating func recordEnd(of request: OpenRequest, hasWaiters: Bool, now: Instant) {
+    if now < opensAt { opensAt = .never }
     guard !round.open.isEmpty, round.open.remove(request.job.number) != nil else { return }
     let time = now.since(request.startedAt)
     round.totalTime += time

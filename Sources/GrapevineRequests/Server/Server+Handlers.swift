@@ -64,7 +64,11 @@ extension Server {
 extension Server {
   mutating func start(_ job: Job) {
     pool?.recordStart(of: job, concurrency: counts.working, now: now)
-    if rules.runLimit == nil { window.recordStart(of: job.number, hasWaiters: !queue.isEmpty) }
+    if rules.runLimit == nil {
+      let hasWaiters = !queue.isEmpty
+      let isAlone = counts.working == 0 && !hasWaiters
+      window.recordStart(of: job, isAlone: isAlone, hasWaiters: hasWaiters, now: now)
+    }
     change(job.number) { [now, working = counts.working] in
       ($0.stage, $0.startedAt, $0.concurrency) = (.running, now, working)
       $0.isInShard = job.request != nil

@@ -100,7 +100,10 @@ extension Server {
 extension Server {
   package mutating func takeActions() -> [ServerAction] { exchange(&actions, with: []) }
 
-  package var nextDeadline: Instant { min(deadlines.next, pool?.endsAt ?? .never) }
+  package var nextDeadline: Instant {
+    let opensAt = queue.isEmpty || now >= window.opensAt ? .never : window.opensAt
+    return min(deadlines.next, pool?.endsAt ?? .never, opensAt)
+  }
 
   /// The number of requests whose handlers haven't started.
   package var waitingCount: Int { counts.waiting.count }
@@ -114,7 +117,7 @@ extension Server {
 // MARK: Bookkeeping
 
 extension Server {
-  var runLimit: Int { rules.runLimit ?? min(window.count, rules.queueLimit.count) }
+  var runLimit: Int { rules.runLimit ?? min(window.limit(at: now), rules.queueLimit.count) }
 
   mutating func withInput(_ time: Instant, _ body: (inout Self) -> Void) {
     now = max(now, time)
