@@ -288,7 +288,9 @@ extension LockRing {
   }
 
   /// Whether another member of the ring isn't about to leave.
-  var hasSuccessor: Bool { read { $0.view.members.contains { !$0.isSelf && !$0.isLeaving } } }
+  private var hasSuccessor: Bool {
+    read { $0.view.members.contains { !$0.isSelf && !$0.isLeaving } }
+  }
 
   /// Waits until the ring has no successor, or the node has stopped.
   func waitUntilAlone() async {

@@ -20,7 +20,8 @@ final class RingLog: Sendable {
   func recordOverrun(of key: String) { hub.recordDrainOverrun(ring: ring, key: key, drain: drain) }
 
   func recordDelay(of lock: OwnershipLock) {
-    let fix = "find out what the work waits for, or whether a `lock` lacks its `unlock`"
+    let fix =
+      "find out what the work, `handOver` or `unload` waits for, or which `lock` lacks `unlock`"
     hub.log.report(
       .init(.drain, ring, variant: lock.key),
       .stuck,

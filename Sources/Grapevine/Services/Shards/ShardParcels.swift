@@ -8,6 +8,7 @@ import GrapevineTransport
 /// the engine rules out a holder in between.
 final class ShardParcels: Sendable {
   private struct Parcel {
+    let shard: String
     let epoch: UInt64
     let bytes: [UInt8]
     var requestCount: Int = 0
@@ -29,9 +30,8 @@ final class ShardParcels: Sendable {
     question = ClusterQuestion("grapevine.state:\(LockID(prefix: ring.prefix, key: name).rawValue)")
   }
 
-  func report(_ error: any Error, under lock: OwnershipLock) {
-    let reason = "\(error)"
-    node.log.write(.warning, "a shard's state didn't move", ["shard": lock.key, "reason": reason])
+  func report(_ reason: String, of shard: String) {
+    node.log.write(.warning, "a shard's state didn't move", ["shard": shard, "reason": reason])
   }
 }
 
@@ -52,25 +52,31 @@ extension ShardParcels {
     await waitUntilFetched()
     ring.lastWork.withLock { $0 = nil }
     token.cancel()
+    let shards = parcels.withLock { exchange(&$0, with: [:]) }.map(\.value.shard).sorted()
+    if let first = shards.first, !node.hub.isClosed {
+      report("no other server runs, so the state of \(shards.count) shards ends here", of: first)
+    }
     if let failure { throw failure }
   }
 
   /// Keeps a shard's state for the next holder; nil withdraws it.
   func store(_ bytes: [UInt8]?, under lock: OwnershipLock) {
     let id = lock.ticket.lock
-    change(id) { $0 = bytes.map { Parcel(epoch: lock.epoch, bytes: $0) } }
+    change(id) { $0 = bytes.map { Parcel(shard: lock.key, epoch: lock.epoch, bytes: $0) } }
     guard bytes != nil else { return }
     Task.detached { [weak self, loop = node.loop] in
       await lock.waitForEnd()
       var (lastCount, isKept): (Int, Bool) = (0, true)
       while isKept {
         await loop.sleep(for: Self.patience)
+        var isDropped = false
         isKept = false
         self?.change(id) { parcel in
           guard let count = parcel?.requestCount, parcel?.epoch == lock.epoch else { return }
           isKept = count > exchange(&lastCount, with: count)
-          if !isKept { parcel = nil }
+          if !isKept { (parcel, isDropped) = (nil, true) }
         }
+        if isDropped { self?.report("no next holder has asked for it", of: lock.key) }
       }
     }
   }
@@ -98,9 +104,13 @@ extension ShardParcels {
     change(id) {
       if isNext, page.endIndex < parcel.bytes.count { $0?.requestCount += 1 } else { $0 = nil }
     }
+    guard isNext else {
+      report("another server may have held the shard in between", of: parcel.shard)
+      return []
+    }
     var size: [UInt8] = []
     size.appendVarint(UInt64(parcel.bytes.count))
-    return isNext ? size + page : []
+    return size + page
   }
 
   private func change(_ id: LockID, _ body: (inout Parcel?) -> Void) {
@@ -122,7 +132,9 @@ extension ShardParcels {
       do {
         if let bytes = try await fetch(for: lock, from: sender) { return (bytes, sender) }
       } catch {
-        if (error as? NodeError)?.callFailure?.reason != .noListener { report(error, under: lock) }
+        if (error as? NodeError)?.callFailure?.reason != .noListener {
+          report("\(error)", of: lock.key)
+        }
       }
     }
     return nil

@@ -110,7 +110,7 @@ extension ShardServer {
   /// Keeps the shard's state for the next holder, unless it may be outdated.
   private func handOver(_ shard: Shard, under lock: OwnershipLock) async {
     guard let parcels, let encode = program.state?.encode, lock.isHeld, !lock.isRenewing,
-      ring.hasSuccessor, responder.read({ $0.isIntact(shard: number(of: lock)) })
+      responder.read({ $0.isIntact(shard: number(of: lock)) })
     else { return }
     do {
       let bytes = try await encode(shard)
@@ -120,7 +120,7 @@ extension ShardServer {
       }
       parcels.store(bytes, under: lock)
     } catch {
-      parcels.report(error, under: lock)
+      parcels.report("\(error)", of: lock.key)
     }
   }
 

@@ -68,6 +68,20 @@ import Testing
     }
   }
 
+  @Test func `The last server warns that its state ends`() async throws {
+    let warnings = Warnings()
+    try await withTestCluster(size: 1, configure: warnings.configure) { cluster in
+      let node = cluster.nodes[0]
+      let server = Task { try await serve(on: node) }
+      _ = try await sizes(adding: 1, asking: node)
+      try await node.leave()
+      _ = await server.result
+      try await cluster.until(timeout: testTimeout) {
+        warnings.count(of: "a shard's state didn't move") == 1
+      }
+    }
+  }
+
   @Test func `A server whose load fails gives the state back`() async throws {
     try await withTestCluster(size: 2, configure: tolerateStalls) { cluster in
       let (first, second) = (cluster.nodes[0], cluster.nodes[1])
