@@ -17,6 +17,7 @@ extension MapReplica {
     var greetingSince: Instant = .never
     /// No record has been an orphan for longer.
     var orphansSince: Instant = .never
+    /// Repairs wait until then, so that they come in batches; a newcomer doesn't.
     var pausedUntil: Instant = .zero
     var compaction: (horizon: UInt64, secondsLeft: Int, dueAt: Instant)?
   }
@@ -53,8 +54,9 @@ extension MapReplica {
   private var turnLength: TimeAmount { 2 * rules.interval + .microseconds(4) * content.size }
 
   private var turnAt: Instant {
-    let since = min(duties.checkpointSince, duties.greetingSince, duties.orphansSince)
-    return max(since.advanced(by: duties.rank * turnLength), duties.pausedUntil)
+    let wait = duties.rank * turnLength
+    let repairAt = min(duties.checkpointSince, duties.orphansSince).advanced(by: wait)
+    return min(max(repairAt, duties.pausedUntil), duties.greetingSince.advanced(by: wait))
   }
 
   private var own: Source? { sources.first { $1.isSelf }?.value }

@@ -63,6 +63,17 @@ struct MapReplicaTests {
     #expect(member["a"] == nil && member["c"] == [2])
   }
 
+  @Test func `A newcomer is greeted at once, also right after a repair`() throws {
+    var member = try LoneMember()
+    member.replica.duties.pausedUntil = member.now + .seconds(10)
+    var newcomer = MapReplica.Source(id: MemberID(name: "b", generation: 2), isSelf: false)
+    (newcomer.isLive, newcomer.loadingSince) = (true, member.now)
+    member.replica.sources[NameKey(name: "b")] = newcomer
+    try member.apply([])
+    let presence = member.replica.sources[NameKey(name: "a")]?.presence
+    #expect(presence?.greeted == [MemberKey(newcomer.id)])
+  }
+
   @Test func `Keys, values and the whole map have limits in bytes`() throws {
     var member = try LoneMember { $0.sizeLimit = 1_500_000 }
     let (rules, key) = (member.replica.rules, String(repeating: "k", count: 1_006))
