@@ -110,7 +110,12 @@ extension MapDriver {
       }
       return (node, try node.update(changes))
     }
-    try await confirm(version, on: node, until: deadline)
+    do {
+      try await confirm(version, on: node, until: deadline)
+    } catch  where error.code == .replicationIncomplete {
+      let reason = "the write may yet take effect, but " + error.reason
+      throw NodeError(error.code, value: subject, reason: reason, members: error.members)
+    }
   }
 
   /// Waits for replication; concurrent writes share one wait, of which a node has only so many.
