@@ -36,6 +36,7 @@ evaluated sync --live --network loopback --nodes 8 --keys 10000 --runs 1
 evaluated detect --network loopback --nodes 64 --runs 2 --kill both
 evaluated load --network loopback --nodes 64 --duration 5s
 evaluated compare push --network loopback --nodes 8 --runs 1 --duration 1s --interval 100ms
+evaluated calls
 evaluated messages --speed
 evaluated messages --overload
 evaluated handover
