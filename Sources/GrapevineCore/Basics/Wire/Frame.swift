@@ -24,15 +24,15 @@ package enum FrameKind: UInt8, Sendable, CaseIterable {
 extension FrameKind {
   /// Encodes a frame; `isContinued` means that the next frame continues the same message.
   package func frame(_ payload: ArraySlice<UInt8>, isContinued: Bool) -> [UInt8] {
-    var frame = frame { $0 += payload }
+    var frame = frame(capacity: payload.count) { $0 += payload }
     if isContinued { frame[0] |= Self.continuedFlag }
     return frame
   }
 
   /// Encodes a frame whose payload `write` appends.
-  func frame(_ write: (inout [UInt8]) -> Void) -> [UInt8] {
+  func frame(capacity: Int = 92, _ write: (inout [UInt8]) -> Void) -> [UInt8] {
     var frame: [UInt8] = []
-    frame.reserveCapacity(96)
+    frame.reserveCapacity(Self.headerSize + capacity)
     frame.appendFixed(UInt64(rawValue), size: Self.headerSize)
     write(&frame)
     precondition(frame.count <= Self.sizeLimit, "a frame of \(frame.count) bytes")
