@@ -59,8 +59,7 @@ extension Engine {
 
   /// Returns whether nobody can have held a lock between this node's epoch `own` and `epoch`.
   ///
-  /// Such a holder would have needed this node's promise first. If it had stopped waiting for this
-  /// node instead, it would have taken an epoch above `epoch`.
+  /// While this node's lease ran, such a holder would have needed its promise first.
   package func isNext(_ epoch: LockEpoch, after own: LockEpoch, of id: LockID) -> Bool {
     locks.memory.isNext(epoch, after: own, of: id)
   }

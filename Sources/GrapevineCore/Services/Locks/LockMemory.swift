@@ -7,7 +7,7 @@ struct LockMemory: Sendable {
     var promisedAt: Instant = .zero
     /// The highest epoch that is known to have been granted.
     var granted: LockEpoch = 0
-    /// A granted epoch, and the first one that this node has promised after it.
+    /// A granted epoch, and the first one that this node has promised after it, under one lease.
     var succession: (granted: LockEpoch, next: LockEpoch) = (0, 0)
     /// The last other member to which this node has promised an epoch.
     var rival: MemberKey?
@@ -20,6 +20,8 @@ struct LockMemory: Sendable {
   private let limit: Int
   /// The time of epochs when the node started, or nil as long as that is its generation.
   private var startTime: UInt64?
+  /// When the node last lacked a lease, so that others could take its locks without its promise.
+  var lapsedAt: Instant?
 
   init(limit: Int) {
     self.limit = limit
@@ -42,7 +44,9 @@ struct LockMemory: Sendable {
 
   mutating func promise(_ id: LockID, _ epoch: LockEpoch, to owner: MemberKey, now: Instant) {
     var record = records[id] ?? makeRecord(for: owner)
-    if record.promised == record.granted { record.succession = (record.granted, epoch) }
+    if record.promised == record.granted, lapsedAt.map({ $0 < record.promisedAt }) ?? true {
+      record.succession = (record.granted, epoch)
+    }
     (record.promised, record.owner, record.promisedAt) = (epoch, owner, now)
     records[id] = record
     highest = max(highest, epoch)

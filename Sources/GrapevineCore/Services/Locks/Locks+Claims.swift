@@ -90,6 +90,7 @@ extension Locks {
     node.emit(event)
     guard case .lockGranted = event else { return }
     memory.recordGrant(id, claim.epoch)
+    if self[leaseIn: claim.ring].term == nil { memory.lapsedAt = node.clock }
     isNew = false
     node.metrics.locksGranted += 1
   }

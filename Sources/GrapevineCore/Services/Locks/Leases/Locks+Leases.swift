@@ -35,6 +35,7 @@ extension Locks {
       owners.append(rings[index].id)
     }
     guard !owners.isEmpty else { return false }
+    memory.lapsedAt = node.clock
     reportStatuses(&node)
     for id in sortedLocks where !Mutation.majorityOutlastsLease.isEnabled {
       guard case let ring = claims[id]?.ring, owners.contains(leaseOwner(of: ring)) else {
