@@ -35,10 +35,12 @@ final class SimulatedMapUser {
     simulation.mutate(node) { engine, _ in (try? engine.checkMembers()) != nil }
   }
 
+  private var isSearching: Bool { simulation.read(node) { $0.connectivity(now: $1) == .searching } }
+
   /// Opens the map if that is still due, and catches up after a pause.
   func resume() {
     guard isActive else { return }
-    if replica == nil, hasCluster {
+    if replica == nil, hasCluster, !isSearching {
       simulation.read(node) { engine, now in
         replica = MapReplica(trial.rules, wallMicroseconds: wallMicroseconds, now: now)
         for name in engine.memberNames { changes[name] = .some(nil) }

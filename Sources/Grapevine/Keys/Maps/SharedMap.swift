@@ -129,6 +129,13 @@ extension Node {
     (rules.entryLimit, rules.lifetime) = (entryLimit, timeToLive.map(TimeAmount.init))
     let deadline = MonotonicClock.now() + timeout
     _ = try await sender.waitForMembers(until: deadline, topic: key.name)
+    // Peers that still search too may not have met the map's members yet.
+    var isSearching: Bool { connectivity == .searching && hub.isMember }
+    await peerPublisher.waiters.wait(for: !isSearching, until: deadline, on: loop)
+    try hub.checkActive(name)
+    guard !isSearching else {
+      throw Task.isCancelled ? .cancelled(name) : NodeError(.alone, topic: key.name, name: name)
+    }
     let known: any Sendable = maps.withLock { maps in
       let driver = maps[NameKey(name: key.name)] ?? MapDriver(rules, codec: key.codec, node: self)
       maps[NameKey(name: key.name)] = driver
