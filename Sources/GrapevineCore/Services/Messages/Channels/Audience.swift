@@ -40,9 +40,14 @@ struct Audience {
       return positions.isEmpty ? 0 : positions[positions.count * 3 / 4]
     }
     // A distant zone trails as a whole, although it keeps up.
-    let leadingOffset = zones.reduce(lead(of: awaited)) { offset, zone in
+    var (leadingOffset, slowZones): (UInt64, [Circle]) = (lead(of: awaited), [])
+    for zone in zones {
       let members = awaited.filter { zone.contains(recipients[$0].key) }
-      return Self.isSlow(members, in: recipients, at: now) ? offset : min(offset, lead(of: members))
+      if !Self.isSlow(members, in: recipients, at: now) {
+        leadingOffset = min(leadingOffset, lead(of: members))
+      } else if zone.zone != own {
+        slowZones.append(zone)
+      }
     }
     var late: [Int] = []
     for index in live {
@@ -50,7 +55,13 @@ struct Audience {
       let isBehind = recipient.position + window / 2 < leadingOffset
       let isSlow = recipient.lag.isCongested || recipient.stallDuration(at: now) > 2 * pollInterval
       // A recipient that is behind but not slow may have lost a packet, so allow a few repairs.
-      let grace = isSlow ? pollInterval : 4 * pollInterval
+      var grace = isSlow ? pollInterval : 4 * pollInterval
+      // A slow zone's own queue lengthens the poll interval, while all other zones wait.
+      if isBehind, recipient.lag.isCongested,
+        slowZones.contains(where: { $0.contains(recipient.key) })
+      {
+        grace = min(grace, 4 * min(grace, recipient.roundTrip.shortest))
+      }
       if isLinkFull, !recipient.lag.isCongested,
         !recipient.isStalled(pollInterval: pollInterval, at: now),
         recipient.position + 2 * window > leadingOffset
