@@ -23,7 +23,7 @@ import Testing
     .slow,
     arguments: [
       ("local", 1, [612, 0.46, 0.4, 0.027]), ("lan", 1, [120, 2.2, 2.25, 0.027]),
-      ("lan", 100, [120, 2.8, 2.5, 2.7]), ("wan", 100, [60, 8.5, 7, 1.55]),
+      ("lan", 100, [120, 2.8, 2.5, 1.5]), ("wan", 100, [60, 8.5, 7, 1.55]),
     ]
   )
   func `A preset matches its recorded figures within 20 percent`(

@@ -59,7 +59,7 @@ extension GossipConfiguration {
     /// The maximum number of unacknowledged bytes per channel, 32 KiB to 1 MiB.
     ///
     /// A channel sends this much per round trip, and up to four times as much on a stream or for a
-    /// larger broadcast. Socket buffers should be at least this large.
+    /// larger broadcast in one zone. Socket buffers should be at least this large.
     public var window = 65_536
 
     /// The maximum send rate for a node's own messages in bytes per second, 16 KiB to 1 TiB.

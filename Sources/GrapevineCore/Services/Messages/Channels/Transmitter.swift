@@ -68,14 +68,18 @@ struct Transmitter: Sendable {
   }
 
   mutating func audience(_ node: inout LocalNode) -> Audience {
-    // On a short path, more than one window would only overflow the sockets' buffers.
-    let isLarge = largeEnd > 0 && acknowledged { !$0.lag.isLagging(at: node.clock) } < largeEnd
+    // On a short path, more than one window would only overflow the sockets' buffers. Between
+    // zones, it would lead to further copies.
+    let zones = node.namedZones
+    let isLarge =
+      largeEnd > 0 && zones.count < 2
+      && acknowledged { !$0.lag.isLagging(at: node.clock) } < largeEnd
     let limit = UInt64(Reassembly.windowCount)
     let count = isLarge ? min(max(distance(at: node.clock) / Self.windowTime, 1), limit) : 1
     let window = count * UInt64(node.configuration.messages.window)
     return Audience(
       of: &recipients,
-      in: node.namedZones,
+      in: zones,
       own: node.configuration.zone,
       sent: sent,
       window: window,
