@@ -36,7 +36,8 @@ extension Engine {
   }
 
   var isolation: Isolation? {
-    hasStopped ? .blocked : joins.joining.search.isolation(joins.joining.seeds, node)
+    guard !hasStopped else { return .blocked }
+    return joins.joining.search.isolation(joins.joining.seeds, isStarting: isInFirstContact, node)
   }
 
   /// Handles a member that is no longer live; it `hasEnded` if it left or its exit is confirmed.

@@ -100,6 +100,29 @@ import Testing
     #expect(counts == [3: 30, 4: 30])
   }
 
+  @Test(arguments: 1...3)
+  func `a chain of newcomers waits until the first has reached the cluster`(length: Int) throws {
+    let simulation = try formed()
+    for key in 0..<30 { try simulation.set(0, "\(key)", String(repeating: "x", count: 10_000)) }
+    try simulation.requireConvergence(within: .seconds(5))
+    simulation.pause(0)
+    let chain = (0...length).map { simulation.add(name: "new-\($0)") }
+    for (node, seed) in zip(chain, [0] + chain) {
+      simulation.start(node, seeds: ["\(simulation.endpoint(of: seed))"])
+    }
+    try simulation.run(for: .seconds(1))
+    #expect(chain.allSatisfy { simulation.engine(at: $0).isInFirstContact })
+    simulation.resume(0)
+    var counts: [Int: Int] = [:]
+    _ = try simulation.run(deadline: simulation.now + .seconds(3)) { _, _ in
+      for node in chain where counts[node] == nil && !simulation.engine(at: node).isInFirstContact {
+        counts[node] = simulation.member(named: "node-0", at: node)?.entries.count ?? 0
+      }
+      return counts.count < chain.count
+    }
+    #expect(chain.map { counts[$0] } == chain.map { _ in 30 })
+  }
+
   @Test func `refused state is downloaded once, and arrives when it fits`() throws {
     let simulation = try formed { $0.remoteStateLimit = 1 << 20 }
     for key in 0..<500 { try simulation.set(0, "\(key)", String(repeating: "x", count: 10_000)) }

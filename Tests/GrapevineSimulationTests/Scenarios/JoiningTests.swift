@@ -126,6 +126,21 @@ import Testing
     #expect(actions().filter { $0.action == .endFirstContact }.map(\.at) == [tenths])
   }
 
+  @Test func `a seed that has given up on its own seeds delays no first contact`() throws {
+    simulation.start(1, seeds: addresses(3))
+    try simulation.run(for: .seconds(10))
+    simulation.start(0, seeds: addresses(1))
+    try simulation.run(for: .milliseconds(50))
+    #expect(!simulation.engine(at: 0).isInFirstContact)
+  }
+
+  @Test func `two newcomers that list only each other wait for a few intervals at most`() throws {
+    simulation.start(0, seeds: addresses(1))
+    simulation.start(1, seeds: addresses(0))
+    try simulation.run(for: .seconds(4))
+    #expect([0, 1].allSatisfy { !simulation.engine(at: $0).isInFirstContact })
+  }
+
   @Test func `a name keeps its endpoints until it resolves to others`() throws {
     simulation.start(0, seeds: ["seeds.test"])
     for (listed, kept) in [([3], [3]), ([], [3]), ([4], [4])] as [([Int], [Int])] {

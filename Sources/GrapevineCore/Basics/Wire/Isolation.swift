@@ -5,4 +5,6 @@ package enum Isolation: UInt8, Sendable {
   case unopposed = 2
   /// A seed refuses the sender, or the sender has stopped in a minority.
   case blocked = 3
+  /// The sender has just started, and is about to get its cluster's state from its seeds.
+  case starting = 4
 }

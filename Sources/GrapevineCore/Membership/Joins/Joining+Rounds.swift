@@ -19,8 +19,9 @@ struct SeedRounds: Sendable {
 
   var hasStarted: Bool { startedAt != nil }
 
-  /// Whether the first round or one of its dials is still running.
-  var isInFirstRound: Bool { endedAt == nil || dials.contains(where: \.isFirstContact) }
+  var isInFirstRound: Bool { endedAt == nil }
+  /// Whether a dial of the first contact is still running.
+  var hasFirstDial: Bool { dials.contains(where: \.isFirstContact) }
 }
 
 // Periodically resolves the seeds, and dials the endpoints that have no live member. This heals
@@ -156,8 +157,12 @@ extension Joining {
     }
     node.random.shuffle(&unknown)
     for endpoint in unknown.prefix(Self.dialLimit) {
-      rounds.dials.append((steps.dial(endpoint, &node), rounds.endedAt == nil))
+      dial(endpoint, isFirstContact: rounds.isInFirstRound, &node)
     }
+  }
+
+  mutating func dial(_ endpoint: Endpoint, isFirstContact: Bool, _ node: inout LocalNode) {
+    rounds.dials.append((steps.dial(endpoint, &node), isFirstContact))
   }
 
   /// Warns once if the seeds keep failing, and once for each reason why the node's work waits.

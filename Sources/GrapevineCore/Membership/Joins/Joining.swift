@@ -21,6 +21,7 @@ struct Joining: Sendable {
   private var calls: [JoinCall] = []
   private var firstContact: FirstContact = .notBegun
   private var stateWait: StateWait?
+  private var awaitsPeers: Bool = false
   /// Whether the rounds count on a live peer, and must hurry when the last one goes.
   private var hadPeer: Bool = false
   var dueAt: Instant = .never
@@ -141,7 +142,7 @@ extension Joining {
     }
     calls.removeAll(where: \.isOver)
     guard case .running(let until) = firstContact else { return }
-    if node.phase == .active, let time = continueFirstContact(until: until, node) {
+    if node.phase == .active, let time = continueFirstContact(until: until, &node) {
       dueAt = min(dueAt, time)
     } else {
       (firstContact, stateWait) = (.over, nil)
@@ -168,7 +169,7 @@ extension Joining {
   }
 
   /// Returns when to check the first contact again, or nil if it is over.
-  private mutating func continueFirstContact(until: Instant, _ node: LocalNode) -> Instant? {
+  private mutating func continueFirstContact(until: Instant, _ node: inout LocalNode) -> Instant? {
     if stateWait == nil {
       var until = until
       // Without TCP, a seed answers only in packets.
@@ -181,14 +182,30 @@ extension Joining {
         firstContact = .running(until: until)
       }
       let isTrying =
-        seeds.isConfigured && rounds.isInFirstRound || calls.contains(where: \.isTrying)
+        seeds.isConfigured && rounds.isInFirstRound || rounds.hasFirstDial
+        || calls.contains(where: \.isTrying)
       if isTrying, node.clock < until { return until }
       if node.streams.contains(where: { $0.owner.joinTicket != nil && $0.phase == .exchanging }) {
         return .never
       }
+      if let time = awaitPeers(&node) { return time }
       stateWait = StateWait(node)
     }
     return stateWait?.advance(node)
+  }
+
+  /// Waits for seeds that are newcomers too, and then asks a member of the cluster for its state.
+  private mutating func awaitPeers(_ node: inout LocalNode) -> Instant? {
+    let deadline = node.startedAt + node.configuration.streamTimeout
+    let hasWaited = awaitsPeers
+    awaitsPeers = node.clock < deadline && search.awaitsPeers(seeds, node)
+    guard !awaitsPeers else { return deadline }
+    guard hasWaited, let slot = search.finder.flatMap({ node.members.slot(of: $0) }) else {
+      return nil
+    }
+    dial(node.members.endpoint(inSlot: slot), isFirstContact: true, &node)
+    firstContact = .running(until: node.clock + Self.gracePeriod)
+    return node.clock + Self.gracePeriod
   }
 }
 

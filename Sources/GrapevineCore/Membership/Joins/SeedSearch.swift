@@ -10,6 +10,10 @@ struct SeedSearch: Sendable {
   private(set) var phase: Phase = .withoutSeeds
   /// What the last peers have said about themselves, oldest first.
   private var hellos: [(peer: MemberKey, isolation: Isolation?)] = []
+  /// Whether a peer was still contacting its seeds, so that its list of members was incomplete.
+  private var hasMetNewcomer: Bool = false
+  /// The member whose hello has ended the search.
+  private(set) var finder: MemberKey?
   /// Whether a refusal counts even after the node has met a peer.
   private var heedsRefusals: Bool = false
   /// Whether the node's locks wait for the search.
@@ -33,6 +37,7 @@ struct SeedSearch: Sendable {
     let isolation: Isolation? = if case .isolation(let value) = signal { value } else { nil }
     hellos = hellos.filter { $0.peer != peer }.suffix(Self.helloLimit - 1)
     hellos.append((peer, isolation))
+    if isolation == .starting { hasMetNewcomer = true }
   }
 
   /// Returns why the node may not found a cluster; nil if it may, or doesn't search.
@@ -75,15 +80,23 @@ struct SeedSearch: Sendable {
     return 2 * answered.count > endpoints.count + nameCount || Mutation.seedsMayBeSilent.isEnabled
   }
 
+  /// Returns whether all seeds are newcomers too, which may yet bring this node to its cluster.
+  func awaitsPeers(_ seeds: SeedList, _ node: LocalNode) -> Bool {
+    let heard = isolations(node)
+    return !heard.isEmpty && heard.allSatisfy { $0 == .starting || $0 == .unopposed }
+      && obstacle(seeds, node) == .unlisted
+  }
+
   /// Returns what this node says about itself in a hello.
-  func isolation(_ seeds: SeedList, _ node: LocalNode) -> Isolation? {
-    guard isActive else { return nil }
+  func isolation(_ seeds: SeedList, isStarting: Bool, _ node: LocalNode) -> Isolation? {
+    guard isActive else { return isStarting ? .starting : nil }
     return switch obstacle(seeds, node) {
     case .refused: .blocked
     case .unresolved, .unlisted:
       node.configuration.stopsInMinority || node.isVisitor(node.slot)
         || !haveMostAnswered(seeds, node)
         ? .searching : .unopposed
+    case .untried where isStarting: .starting
     case .blockedPeer, .untried, .silent, nil: .searching
     }
   }
@@ -95,13 +108,14 @@ struct SeedSearch: Sendable {
     guard isActive, node.phase == .active else { return .never }
     // Nodes may list only each other as seeds. Any one of them may be waiting for a further seed.
     func isUnopposed() -> Bool {
+      if hasMetNewcomer, node.clock.since(node.startedAt) < 3 * node.interval { return false }
       let peers = node.livePeers.filter { node.members.slot(of: $0).map(node.isVisitor) == false }
       let heard = hellos.filter { peers.contains($0.peer) }.map(\.isolation)
       return heard.count >= max(1, min(peers.count, Self.helloLimit / 2))
-        && (heard + [isolation(seeds, node)]).allSatisfy { $0 == .unopposed }
+        && (heard + [isolation(seeds, isStarting: false, node)]).allSatisfy { $0 == .unopposed }
     }
-    if isolations(node).contains(nil) {
-      (phase, hellos) = (.joined, [])
+    if let hello = hellos.first(where: { $0.isolation == nil && node.members.isLive($0.peer) }) {
+      (phase, hellos, finder) = (.joined, [], hello.peer)
     } else if obstacle(seeds, node) == nil || isUnopposed() {
       (phase, hellos) = (.founded, [])
     } else if node.livePeerCount > 0 {
