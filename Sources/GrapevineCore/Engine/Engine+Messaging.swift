@@ -113,6 +113,12 @@ extension Engine {
     node.isSuperseded || messaging.isDelivered(&node)
   }
 
+  /// Asks the members for their receipts at once, because the program waits for them.
+  package mutating func requestReceipts(now: Instant) {
+    tick(now)
+    if node.phase == .active { messaging.requestReceipts(&node) }
+  }
+
   /// Returns the live members that lack broadcasts.
   package mutating func laggards(on topic: String) -> [MemberID] {
     messaging.laggards(on: topic, &node)

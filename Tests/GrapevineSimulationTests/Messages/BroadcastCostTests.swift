@@ -57,6 +57,17 @@ import Testing
     #expect(cluster.metrics(1).packetsOut == ReceiptPacing.burstLimit)
   }
 
+  @Test func `A sender that waits gets the receipts of a burst in one round trip`() throws {
+    let cluster = try MessageCluster(3)
+    for _ in 0...2 * ReceiptPacing.burstLimit {
+      try cluster.run(for: .milliseconds(6))
+      try cluster.broadcast(["hello"])
+    }
+    cluster.simulation.mutate(0) { $0.requestReceipts(now: $1) }
+    try cluster.run(for: .milliseconds(3))
+    #expect(cluster.simulation.mutate(0) { engine, _ in engine.hasDeliveredMessages() })
+  }
+
   @Test(.slow, arguments: [0, 1])
   func `Members of a large cluster wait for a poll`(excess: Int) throws {
     let count = ReceiptPacing.memberLimit + excess

@@ -136,7 +136,8 @@ struct Departure: Sendable {
   /// Waits until the live members have the node's messages or have stalled; false after `limit`.
   @discardableResult
   func waitForDelivery(atMost limit: Duration = timeout) async -> Bool {
-    await wait(
+    node.runtime.withEngine { $0.requestReceipts(now: $1) }
+    return await wait(
       atMost: limit,
       for: node.runtime.withEngine { engine, _ in engine.hasDeliveredMessages() }
     )

@@ -43,6 +43,15 @@ struct Messaging: Sendable {
     return isDone
   }
 
+  mutating func requestReceipts(_ node: inout LocalNode) {
+    for id in outgoing.table.ids {
+      outgoing.table.update(id) {
+        if !$0.isDelivered(&node) { $0.requestReceipts(&courier, &node) }
+      }
+    }
+    schedule()
+  }
+
   func laggards(on topic: String, _ node: inout LocalNode) -> [MemberID] {
     outgoing.broadcastChannelID(on: topic).flatMap { outgoing.table[$0] }?.laggards(&node) ?? []
   }

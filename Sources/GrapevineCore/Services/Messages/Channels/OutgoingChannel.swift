@@ -260,6 +260,13 @@ extension OutgoingChannel {
       && !transmitter.recipients.contains { $0.lacks(end) && isAwaited($0, &node) }
   }
 
+  /// Polls the members that lack messages now, instead of in the next round.
+  mutating func requestReceipts(_ courier: inout Courier, _ node: inout LocalNode) {
+    coalesceUntil = .zero
+    advance(&courier, &node)
+    transmitter.pollAll(channel, &courier, &node)
+  }
+
   /// Whether the channel has a broadcast that no member has acknowledged.
   var isUnheard: Bool { target == .everyone && transmitter.delivered < channel.log.end.offset }
 

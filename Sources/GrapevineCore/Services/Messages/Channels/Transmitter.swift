@@ -214,6 +214,12 @@ struct Transmitter: Sendable {
     )
   }
 
+  /// Polls the recipients that lack bytes, as many as in one round.
+  mutating func pollAll(_ channel: Channel, _ courier: inout Courier, _ node: inout LocalNode) {
+    let lacking = recipients.indices.filter { recipients[$0].lacks(sent) }
+    for index in lacking.prefix(Self.pollLimit) { poll(index, channel, &courier, &node) }
+  }
+
   /// Resumes repairs and polls for a member whose path has capacity again.
   mutating func resume(
     _ key: MemberKey,
