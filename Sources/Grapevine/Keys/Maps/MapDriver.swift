@@ -5,7 +5,7 @@ import GrapevineTransport
 /// Runs a ``MapReplica`` on a node's keys, and keeps its decoded values.
 ///
 /// Each read catches up first, and a task does so while nobody reads. It doesn't retain the node.
-final class MapDriver<Value: Sendable>: Sendable {
+final class MapDriver<Value: Sendable>: SnapshotSource {
   private struct State {
     weak var node: Node?
     var replica: MapReplica
@@ -18,9 +18,9 @@ final class MapDriver<Value: Sendable>: Sendable {
   }
 
   let rules: MapRules
+  let reader: FeedReader
   private let codec: Codec<Value>
   private let decoder: ReportingDecoder<Value>
-  private let reader: FeedReader
   private let sender: MessageSender
   private let state: Locked<State>
   private let confirmations: Waiters = Waiters()
@@ -34,7 +34,8 @@ final class MapDriver<Value: Sendable>: Sendable {
     Task.detached { [self] in await run() }
   }
 
-  var hasEnded: Bool { reader.hasEnded }
+  private var hasEnded: Bool { reader.hasEnded }
+  var latest: SharedMap<Value>.Snapshot { state.withLock { $0.values } }
 
   var current: SharedMap<Value>.Snapshot {
     state.withLock { state in
@@ -50,13 +51,6 @@ final class MapDriver<Value: Sendable>: Sendable {
       catchUp(&state)
       return state.replica.snapshot(now: MonotonicClock.now())
     }.bytes
-  }
-
-  /// Waits until the map may differ from `values`, or the node has ended.
-  func waitForChange(since values: SharedMap<Value>.Snapshot) async {
-    await reader.feed.readers.wait {
-      reader.feed.hasChanges || !state.withLock { $0.values.isSame(as: values) } || hasEnded
-    }
   }
 
   /// Waits until the replica satisfies `condition`; returns false at `deadline`.

@@ -5,7 +5,7 @@ extension SharedMap {
   /// The entries of a map at one moment, sorted by key.
   ///
   /// It never changes, and is cheap to keep. Reading an entry takes O(log n).
-  public struct Snapshot: RandomAccessCollection, Sendable {
+  public struct Snapshot: RandomAccessCollection, Sendable, TreeSnapshot {
     /// One entry.
     public typealias Element = (key: String, value: Value)
 
@@ -15,7 +15,7 @@ extension SharedMap {
       init(_ entry: Element) { self.entry = entry }
     }
 
-    private var root: ItemTree?
+    private(set) var root: ItemTree?
 
     /// Creates an empty state, as a baseline for comparing with a map's first one.
     public init() {}
@@ -51,8 +51,6 @@ extension SharedMap {
       let deleted = removed.map { Self.entry($0).key }.filter { self[$0] == nil }
       return (added.map(Self.entry), deleted)
     }
-
-    func isSame(as other: Snapshot) -> Bool { root?.identity == other.root?.identity }
 
     /// Sets or deletes distinct keys.
     mutating func apply(_ changes: [(key: String, value: Value?)]) {

@@ -82,15 +82,9 @@ public struct SharedMap<Value: Sendable>: AsyncSequence, Sendable {
     public mutating func next(
       isolation actor: isolated (any Actor)? = #isolation
     ) async -> Snapshot? {
-      while !Task.isCancelled, !driver.hasEnded {
-        let current = driver.current
-        guard let last, last.isSame(as: current) else {
-          last = current
-          return current
-        }
-        await driver.waitForChange(since: last)
-      }
-      return nil
+      guard let next = await driver.next(after: last, isolation: actor) else { return nil }
+      last = next
+      return next
     }
   }
 }

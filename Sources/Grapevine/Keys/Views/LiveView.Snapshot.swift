@@ -17,15 +17,13 @@ extension LiveView {
   /// The items of a view at one moment, sorted by key and then by the member's name.
   ///
   /// A snapshot never changes, and is cheap to keep. Reading an item by its index takes O(log n).
-  public struct Snapshot: RandomAccessCollection, Sendable {
+  public struct Snapshot: RandomAccessCollection, Sendable, TreeSnapshot {
     @usableFromInline let root: ItemTree?
 
     /// Creates an empty snapshot, as a baseline for comparing with a view's first snapshot.
     public init() { root = nil }
 
     init(root: ItemTree?) { self.root = root }
-
-    func isSame(as other: Snapshot) -> Bool { root?.identity == other.root?.identity }
 
     /// The index of the first item, always zero.
     @inlinable public var startIndex: Int { 0 }

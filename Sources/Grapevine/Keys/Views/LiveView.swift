@@ -38,15 +38,9 @@ public struct LiveView<Value: Sendable>: AsyncSequence, Sendable {
     public mutating func next(
       isolation actor: isolated (any Actor)? = #isolation
     ) async -> Snapshot? {
-      while !Task.isCancelled, !source.hasEnded {
-        let current = source.current
-        guard let last, last.isSame(as: current) else {
-          last = current
-          return current
-        }
-        await source.waitForChange(since: last)
-      }
-      return nil
+      guard let next = await source.next(after: last, isolation: actor) else { return nil }
+      last = next
+      return next
     }
   }
 }

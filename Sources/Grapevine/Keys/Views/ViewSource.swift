@@ -5,8 +5,8 @@ import GrapevineTransport
 ///
 /// Each read fetches the changed members and keys from the engine and applies them to the view's
 /// index. Values that fail to decode are left out.
-final class ViewSource<Value: Sendable>: Sendable {
-  private let reader: FeedReader
+final class ViewSource<Value: Sendable>: SnapshotSource {
+  let reader: FeedReader
   private let members: ViewMembers
   private let decoder: ReportingDecoder<Value>
   private let index: Locked<ViewIndex<Value>>
@@ -18,20 +18,12 @@ final class ViewSource<Value: Sendable>: Sendable {
     index = Locked(ViewIndex(prefixSize: prefixSize))
   }
 
-  var hasEnded: Bool { reader.hasEnded }
+  var latest: LiveView<Value>.Snapshot { index.withLock { $0.snapshot } }
 
   var current: LiveView<Value>.Snapshot {
     index.withLock { index in
       if reader.feed.hasChanges { catchUp(&index) }
       return index.snapshot
-    }
-  }
-
-  /// Waits until the view may differ from `snapshot`, or the node has ended.
-  func waitForChange(since snapshot: LiveView<Value>.Snapshot) async {
-    await reader.feed.readers.wait {
-      // Compare snapshots too: another reader may have applied the changes already.
-      reader.feed.hasChanges || !index.withLock { $0.snapshot.isSame(as: snapshot) } || hasEnded
     }
   }
 
