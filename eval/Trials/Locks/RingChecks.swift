@@ -91,8 +91,8 @@ final class RingChecks {
   }
 
   var settlingViolation: Violation {
-    violation(
-      .progress,
+    simulation.makeViolation(
+      Guarantee.progress,
       0,
       stableSince == nil ? "the members never agree" : "keys never stop moving"
     )
@@ -343,17 +343,6 @@ extension RingChecks {
   }
 
   func fail(_ guarantee: Guarantee, _ node: Int, _ detail: String) {
-    if simulation.violation == nil { simulation.violation = violation(guarantee, node, detail) }
-  }
-
-  private func violation(_ guarantee: Guarantee, _ node: Int, _ detail: String) -> Violation {
-    Violation(
-      check: "\(guarantee)",
-      reason: guarantee.rawValue,
-      seed: simulation.seed,
-      time: simulation.now,
-      node: node,
-      detail: detail
-    )
+    simulation.fail(guarantee, node, detail)
   }
 }

@@ -171,14 +171,6 @@ extension MapTrial {
   }
 
   func fail(_ guarantee: Guarantee, _ node: Int, _ detail: String) {
-    guard simulation.violation == nil else { return }
-    simulation.violation = Violation(
-      check: "\(guarantee)",
-      reason: guarantee.rawValue,
-      seed: simulation.seed,
-      time: simulation.now,
-      node: node,
-      detail: detail
-    )
+    simulation.fail(guarantee, node, detail)
   }
 }

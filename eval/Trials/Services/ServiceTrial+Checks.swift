@@ -93,14 +93,6 @@ extension ServiceTrial {
   }
 
   func fail(_ guarantee: Guarantee, _ node: Int, _ detail: String) {
-    guard simulation.violation == nil else { return }
-    simulation.violation = Violation(
-      check: "\(guarantee)",
-      reason: guarantee.rawValue,
-      seed: simulation.seed,
-      time: simulation.now,
-      node: node,
-      detail: "\(detail); \(service.conditions.joined(separator: ", "))"
-    )
+    simulation.fail(guarantee, node, "\(detail); \(service.conditions.joined(separator: ", "))")
   }
 }
