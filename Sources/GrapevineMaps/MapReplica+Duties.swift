@@ -59,7 +59,7 @@ extension MapReplica {
     return min(max(repairAt, duties.pausedUntil), duties.greetingSince.advanced(by: wait))
   }
 
-  private var own: Source? { sources.first { $1.isSelf }?.value }
+  var own: Source? { sources.first { $1.isSelf }?.value }
 
   private var newcomers: [Source] {
     sources.map(\.value).filter { $0.isLive && $0.loadingSince != nil }.sorted { $0.id < $1.id }
@@ -81,7 +81,12 @@ extension MapReplica {
     if !changes.isEmpty { duties.pausedUntil = now.advanced(by: turnLength.tenth) }
     guard duties.greetingSince != .never else { return changes }
     let greeted = newcomers.map { MemberKey($0.id) }
-    let presence = Presence(clock: clock.time(at: now), checkpoint: stamp, greeted: greeted)
+    let presence = Presence(
+      clock: clock.time(at: now),
+      checkpoint: stamp,
+      origin: origin,
+      greeted: greeted
+    )
     return changes + [.set(key: rules.key(.presence), value: presence.bytes)]
   }
 
@@ -158,7 +163,8 @@ extension MapReplica {
     }
     let wallTime = wallClock.microseconds + now.since(wallClock.at).wholeMicroseconds
     clock.raise(to: greetings.map(\.clock).max() ?? wallTime, now: now)
-    let presence = Presence(clock: clock.time(at: now), checkpoint: 0, greeted: [])
+    let time = clock.time(at: now)
+    let presence = Presence(clock: time, checkpoint: 0, origin: min(origin, time), greeted: [])
     return [.set(key: rules.key(.presence), value: presence.bytes)]
   }
 }

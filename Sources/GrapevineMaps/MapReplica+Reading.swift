@@ -19,6 +19,7 @@ extension MapReplica {
       case .page: hasPages = true
       case .presence:
         source.presence = Presence(entry.value)
+        origin = min(origin, source.presence?.origin ?? .max)
         let isLoading = source.presence == nil && !entry.isDeleted
         source.loadingSince = isLoading ? old?.loadingSince ?? now : nil
         duties.hasNewSources = true

@@ -37,6 +37,8 @@ package struct MapReplica: Sendable {
   /// The latest checkpoint, and whether it has all deletions that this member knows of.
   var latest: (checkpoint: Checkpoint, isCurrent: Bool)?
   var duties: Duties = Duties()
+  /// The earliest ``Presence/origin`` of any member.
+  var origin: UInt64 = .max
   /// The start of the map's clock, if this member turns out to be the first.
   let wallClock: (microseconds: UInt64, at: Instant)
 
@@ -99,6 +101,13 @@ extension MapReplica {
     guard snapshot.name.hasSameBytes(as: rules.name) else {
       throw MapRefusal("the snapshot belongs to the map “\(snapshot.name)”")
     }
+    let isEarlier = snapshot.clock < origin
+    guard !isEarlier || !snapshot.records.contains(where: { mayBeDeleted($0, $1, now: now) }) else {
+      throw MapRefusal(
+        "the map was started without this snapshot, and has forgotten which keys it has deleted "
+          + "since: stop all its members and merge first, or do without the snapshot"
+      )
+    }
     var merged = self
     merged.clock.raise(to: snapshot.clock, now: now)
     merged.content.merge(snapshot, now: now)
@@ -111,7 +120,19 @@ extension MapReplica {
           + "or \(rules.sizeLimit) bytes"
       )
     }
-    return merged.publishCheckpoint(horizon: merged.content.horizon, now: now)
+    let checkpoint = merged.publishCheckpoint(horizon: merged.content.horizon, now: now)
+    guard isEarlier, var presence = own?.presence else { return checkpoint }
+    presence.origin = 0
+    return checkpoint + [.set(key: rules.key(.presence), value: presence.bytes)]
+  }
+
+  /// Returns whether only the horizon speaks against a record's value.
+  private func mayBeDeleted(_ key: NameKey, _ record: MapRecord, now: Instant) -> Bool {
+    guard record.value != nil, content[key] == nil, record.stamp <= content.horizon else {
+      return false
+    }
+    let age = clock.time(at: now) - min(record.stamp, clock.time(at: now))
+    return age < rules.lifetime?.wholeMicroseconds ?? .max
   }
 
   /// Returns a snapshot without the tombstones up to `horizon`, if that is a new one.

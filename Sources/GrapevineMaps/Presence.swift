@@ -6,6 +6,8 @@ struct Presence: Sendable {
   let clock: UInt64
   /// The time of the checkpoint that completes the published records, or zero.
   let checkpoint: UInt64
+  /// The time before which the map has seen no write, or zero once it has an earlier snapshot.
+  var origin: UInt64
   /// The newcomers for which the member has published everything that they would lack.
   let greeted: [MemberKey]
 }
@@ -14,12 +16,13 @@ extension Presence {
   init?(_ bytes: [UInt8]) {
     var (reader, numbers): (WireReader, [UInt64]) = (WireReader(0..<bytes.count), [])
     while let number = try? reader.fixed(bytes.span, size: 8) { numbers.append(number) }
-    guard numbers.count >= 2 else { return nil }
-    let greeted = numbers.dropFirst(2).map(MemberKey.init(rawValue:))
-    self.init(clock: numbers[0], checkpoint: numbers[1], greeted: greeted)
+    guard numbers.count >= 3 else { return nil }
+    let greeted = numbers.dropFirst(3).map(MemberKey.init(rawValue:))
+    self.init(clock: numbers[0], checkpoint: numbers[1], origin: numbers[2], greeted: greeted)
   }
 
   var bytes: [UInt8] {
-    ([clock, checkpoint] + greeted.map(\.rawValue)).reduce(into: []) { $0.appendFixed($1, size: 8) }
+    let numbers = [clock, checkpoint, origin] + greeted.map(\.rawValue)
+    return numbers.reduce(into: []) { $0.appendFixed($1, size: 8) }
   }
 }

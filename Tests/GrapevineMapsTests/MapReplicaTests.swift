@@ -121,6 +121,24 @@ struct MapReplicaTests {
     #expect(member.replica.content.liveCount == 1 && member["0"] == [1])
   }
 
+  @Test(arguments: [false, true])
+  func `A snapshot that comes only after a compaction is refused`(hasMergedBefore: Bool) throws {
+    var former = try LoneMember()
+    for key in ["kept", "deleted"] { try former.write([1], to: key) }
+    let snapshot = former.snapshot()
+    var member = try LoneMember(wallMicroseconds: 5_000) { $0.tombstoneLimit = 2 }
+    if hasMergedBefore { try member.merge(snapshot) }
+    for key in ["deleted", "a", "b", "c"] { try member.write(nil, to: key) }
+    try member.run(seconds: 62)
+    if hasMergedBefore {
+      try member.merge(snapshot)
+      #expect(member["kept"] == [1] && member["deleted"] == nil)
+    } else {
+      let error = #expect(throws: MapRefusal.self) { try member.merge(snapshot) }
+      #expect(error?.description.contains("started without this snapshot") == true)
+    }
+  }
+
   @Test func `A pause doesn't count as time for older writes to arrive`() throws {
     var member = try LoneMember { $0.tombstoneLimit = 1 }
     for key in ["a", "b"] { try member.write(nil, to: key) }

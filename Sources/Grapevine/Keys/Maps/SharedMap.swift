@@ -53,7 +53,7 @@ public struct SharedMap<Value: Sendable>: AsyncSequence, Sendable {
   /// Merges a stored snapshot into the map; later writes and deletes beat its entries.
   ///
   /// - Throws: The same errors as ``set(_:_:timeout:)``. The code is also `invalidChange` if the
-  ///   snapshot is damaged, or belongs to another map.
+  ///   snapshot is damaged, belongs to another map, or comes too late for a restarted map.
   public func merge(_ snapshot: some Sequence<UInt8>, timeout: Duration = .seconds(10))
     async throws(NodeError)
   {
