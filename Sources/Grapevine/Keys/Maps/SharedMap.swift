@@ -124,11 +124,17 @@ extension Node {
     let deadline = MonotonicClock.now() + timeout
     _ = try await sender.waitForMembers(until: deadline, topic: key.name)
     // Peers that still search too may not have met the map's members yet.
-    var isSearching: Bool { connectivity == .searching && hub.isMember }
-    await peerPublisher.waiters.wait(for: !isSearching, until: deadline, on: loop)
+    await peerPublisher.waiters.wait(
+      for: searchObstacle == nil || !hub.isMember,
+      until: deadline,
+      on: loop
+    )
     try hub.checkActive(name)
-    guard !isSearching else {
-      throw Task.isCancelled ? .cancelled(name) : NodeError(.alone, topic: key.name, name: name)
+    if let obstacle = searchObstacle {
+      let reason = "the map may be on members that this node hasn't found: \(obstacle.rawValue)"
+      throw Task.isCancelled
+        ? .cancelled(name)
+        : NodeError(.unreached, value: key.name, reason: reason, failures: seedFailures)
     }
     let known: any Sendable = maps.withLock { maps in
       let driver = maps[NameKey(name: key.name)] ?? MapDriver(rules, codec: key.codec, node: self)
