@@ -55,7 +55,7 @@ declare -A promises=(
   [majority-keeps-claim]=exclusion [majority-skips-stop]=exclusion [majority-never-probes]=progress
   [roster-skips-old-set]=exclusion [roster-trusts-rest]=exclusion
   [message-waits-for-slowest]=delay [message-ignores-congestion]=traffic
-  [message-hides-misses]=messages
+  [message-hides-misses]=messages [map-forgets-horizon]=order [map-skips-adoption]=durability
   [service-sheds-slow-calls]=harmlessness [service-never-sheds]=capacity [service-repeats-calls]=once
   [service-denies-timeouts]=honesty [service-outlasts-unload]=unload [service-skips-drain]=moves
   [service-ignores-turns]=order
@@ -87,6 +87,8 @@ notice() {
     tests_notice "$mutation" LeaseTests
   elif [[ $mutation == message-* ]]; then
     trials_notice "$mutation" 30 simulate-messages
+  elif [[ $mutation == map-* ]]; then
+    trials_notice "$mutation" 200 simulate-maps
   elif [[ $mutation == service-* ]]; then
     trials_notice "$mutation" 200 survey-services
   else

@@ -50,7 +50,9 @@ extension MapContent {
   @discardableResult
   mutating func merge(_ record: MapRecord, of key: NameKey, now: Instant) -> Bool {
     let old = self[key]
-    guard old != nil || record.stamp > horizon else { return false }
+    guard old != nil || record.stamp > horizon || Mutation.mapForgetsHorizon.isEnabled else {
+      return false
+    }
     let growth = record.size(under: key) - (old?.size(under: key) ?? 0)
     if old.map({ $0 < record }) ?? true, growth <= 0 || size + growth <= sizeLimit {
       store(record, of: key, now: now)

@@ -128,6 +128,7 @@ extension Simulate {
         "  \(program) simulate --fault …", "  \(program) simulate-locks --fault lock-…",
         "  \(program) simulate-locks --majority --fault majority-…",
         "  \(program) simulate-messages --fault message-…",
+        "  \(program) simulate-maps --fault map-…",
         "  \(program) survey-services --fault service-…",
       ]
     return TextTable.lines(rows, alignLeft: true) + hint + command

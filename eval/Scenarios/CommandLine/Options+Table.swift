@@ -268,7 +268,7 @@ extension Options {
     .accepts("a name from --list-faults") {
       $0.mutation = try Mutation(rawValue: $1.text()).validated()
     }
-    .only(for: [.simulate, .simulateLocks, .simulateMessages, .surveyServices]),
+    .only(for: [.simulate, .simulateLocks, .simulateMessages, .simulateMaps, .surveyServices]),
     Row("--list-faults", "Lists the faults that can be injected, and runs nothing.")
       .flag(\.listsFaults).only(for: [.simulate]),
     Row("--trace", "Prints each event on its own line, for one seed.").flag(\.printsTrace)

@@ -73,6 +73,8 @@ package enum Mutation: String, CaseIterable, Sendable {
   case serviceOutlastsUnload = "service-outlasts-unload"
   case serviceSkipsDrain = "service-skips-drain"
   case serviceIgnoresTurns = "service-ignores-turns"
+  case mapForgetsHorizon = "map-forgets-horizon"
+  case mapSkipsAdoption = "map-skips-adoption"
   case loadNeverShares = "load-never-shares"
   case loadNeverDetaches = "load-never-detaches"
 
@@ -139,6 +141,8 @@ package enum Mutation: String, CaseIterable, Sendable {
     case .serviceIgnoresTurns: "a key's requests overlap despite ordersKeys"
     case .loadNeverShares: "each change has a push of its own, however busy the cluster is"
     case .loadNeverDetaches: "a node with a full link stays in the trees"
+    case .mapForgetsHorizon: "a map accepts a record whose tombstone it has dropped"
+    case .mapSkipsAdoption: "nobody publishes the records of a writer that has gone"
     default: rosterReason
     }
   }
