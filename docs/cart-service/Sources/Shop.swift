@@ -1,4 +1,5 @@
 import Grapevine
+import Logging
 
 /// The work of each server: it holds some of the carts, and may be the one that writes the report.
 struct Shop {
@@ -18,7 +19,12 @@ struct Shop {
   func report(on node: Node) async throws {
     try await node.lead("report") { lock in
       while true {
-        try await storage.set("servers", to: node.liveMemberCount, under: lock)
+        do {
+          try await storage.set("servers", to: node.liveMemberCount, under: lock)
+        } catch  where !Task.isCancelled {
+          // An error that left this closure would stop the server, and then each next leader.
+          Logger(label: "report").warning("the report wasn't saved: \(error)")
+        }
         try await Task.sleep(for: .seconds(1))
       }
     }

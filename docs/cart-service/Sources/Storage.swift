@@ -2,7 +2,7 @@ import Foundation
 import GRDB
 import Grapevine
 
-/// Counters in an SQLite database that all servers share.
+/// Counters in an SQLite database that all servers share; WAL mode needs them on one host.
 actor Storage {
   struct StaleEpoch: Error {
     let highest: UInt64
@@ -65,11 +65,13 @@ actor Storage {
   }
 
   /// Connects on first use, so that a server without its database runs, but isn't ready.
-  private func connect() throws -> DatabaseQueue {
+  func connect() throws -> DatabaseQueue {
     if let connection { return connection }
     var configuration = GRDB.Configuration()
     (configuration.busyMode, configuration.journalMode) = (.timeout(5), .wal)
     let new = try DatabaseQueue(path: file.path, configuration: configuration)
+    // With GRDB's default for WAL mode, a power cut could lose the last commits.
+    try new.writeWithoutTransaction { try $0.execute(sql: "PRAGMA synchronous = FULL") }
     try new.write { try $0.execute(sql: Self.schema) }
     connection = new
     return new
