@@ -27,7 +27,8 @@ import Testing
     var fields: [String] = []
     for prefix in ["", "slow_"] {
       fields += [
-        "\(prefix)process_rss_bytes", "\(prefix)bytes_per_node_per_s",
+        "\(prefix)process_rss_bytes", "\(prefix)process_pss_bytes",
+        "\(prefix)bytes_per_node_per_s",
         "\(prefix)packets_per_node_per_s", "\(prefix)stream_bytes_per_node_per_s",
         "\(prefix)detection_first_s",
         "\(prefix)detection_all_s", "\(prefix)false_down",

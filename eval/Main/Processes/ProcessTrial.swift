@@ -62,6 +62,7 @@ final class ProcessTrial {
     // Cover enough heartbeats that the edges of the window don't skew the rate.
     let traffic = try experiment.measureIdleRate(over: max(options.duration, options.interval * 6))
     let memory = processes.map { ProcessMemory.resident(of: $0.program.pid) }
+    let shares = processes.map { ProcessMemory.proportional(of: $0.program.pid) }
     try checkLiveness(of: victim.name, memory)
     // The victim is still running, so any report about it so far is a false positive.
     var falseDown = reportedDown.joined().count { $0 == victim.name }
@@ -77,7 +78,7 @@ final class ProcessTrial {
     let last = isKnown && !times.contains(nil) ? cluster.now.duration(since: killed).seconds : nil
     falseDown += cluster.downReports.count { $0.time < killed || $0.member.name != victim.name }
     falseDown += reportedDown.joined().count { $0 != victim.name }
-    let size: JSON = ["process_rss_bytes": memory.max()]
+    let size: JSON = ["process_rss_bytes": memory.max(), "process_pss_bytes": shares.max()]
     return size.adding((traffic * (1 / Double(experiment.nodes.count))).figures).adding([
       "detection_first_s": times.earliest.map { $0 / 1_000 }, "detection_all_s": last,
       "false_down": falseDown,

@@ -206,10 +206,10 @@ extension Scenario {
     other nodes send, with 28 bytes of IP and UDP headers per packet. Then it stops one process, \
     so that it is silent as a dead host is, and takes the time until all nodes report it as down. \
     It does all this at --interval and again at --slow-interval, beside what ckit claims for 151 \
-    nodes. A run fails if a process takes 20 MB of memory, if a live member is reported as down, \
-    or if a node doesn't report the stopped one within 56 s. At a slow interval of 10s it also \
-    fails if a node sends more than 50 bytes/s, or if crashes are found much sooner than ckit's \
-    45 s, since the comparison would be unfair.
+    nodes. A run fails if a process's share of memory is 20 MB, if a live member is reported as \
+    down, or if a node doesn't report the stopped one within 56 s. At a slow interval of 10s it \
+    also fails if a node sends more than 50 bytes/s, or if crashes are found much sooner than \
+    ckit's 45 s, since the comparison would be unfair.
     """,
     .exits: """
     Runs each node in a process of its own, on 127.0.0.1; all stand for one election. Each run \
