@@ -1,7 +1,7 @@
 # Catches faults of the trait GRPC and of the Hummingbird example, in real processes under mutual
 # TLS, also behind nginx.
 #
-# Reads: library integrations integration-tests docs/guides/transports.md
+# Reads: library integrations integration-tests docs/examples/proxies/
 source .ci/lib/builds.sh
 
 # The example's own package. With all traits it shares what has been compiled.

@@ -9,7 +9,7 @@ swift format lint --strict --recursive --parallel Sources Tests eval Package.swi
 needs shellcheck shellcheck
 shellcheck --shell=bash --severity=warning --external-sources \
   .ci/{run,commands,snippets,package,platforms,tag} .ci/stages/*.sh Tests/Scenes/{,support/}*.sh \
-  docs/examples/*.sh
+  docs/examples/{,proxies/}*.sh
 # These share their variables with the scripts that read them.
 shellcheck --shell=bash --severity=warning --external-sources --exclude=SC2034,SC2154 .ci/lib/*.sh
 needs pyflakes3 pyflakes3

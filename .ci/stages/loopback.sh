@@ -1,7 +1,7 @@
 # Catches scenarios that fail on real sockets with 64 optimised nodes, and metrics of a running
 # program that Prometheus can't read.
 #
-# Reads: library command eval docs/examples/three-terminals.sh
+# Reads: library command eval docs/examples/three-terminals.sh docs/examples/alerts.yaml
 source .ci/lib/eval.sh
 
 # The metrics of a node that knows another must pass `promtool check metrics`.
@@ -24,6 +24,7 @@ prometheus_reads() {
 
 needs_namespaces
 needs promtool prometheus
+promtool check rules docs/examples/alerts.yaml
 once build_release
 in_real_time
 evaluated propagate --network loopback --nodes 64 --runs 5

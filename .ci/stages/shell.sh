@@ -1,7 +1,7 @@
 # Catches faults of the command as real processes: its control socket, the manual's proxy recipes,
 # and processes that `grapevine lead` leaves behind. It needs root, to act as other users.
 #
-# Reads: library command docs/operations/daemon.md
+# Reads: library command docs/operations/daemon.md docs/examples/proxies/
 source .ci/lib/builds.sh
 
 needs_lab

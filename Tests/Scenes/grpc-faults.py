@@ -6,7 +6,6 @@
 import itertools
 import os
 import pathlib
-import re
 import signal
 import sys
 import time
@@ -15,7 +14,7 @@ from support.grpc_nodes import Cluster
 from support.lab import Lab, address, kill, wait_for
 
 lab = Lab(32)
-MANUAL = pathlib.Path(__file__).parents[2] / "docs" / "guides" / "transports.md"
+PROXIES = pathlib.Path(__file__).parents[2] / "docs" / "examples" / "proxies"
 scenes = {}
 
 
@@ -258,7 +257,7 @@ def other_subject(cluster):
 @scene
 def nginx(cluster):
     sample = cluster.folder / "nginx.conf"
-    sample.write_text(re.search(r"```nginx\n(.*?)```", MANUAL.read_text(), re.DOTALL)[1])
+    sample.write_text((PROXIES / "nginx-grpc.conf").read_text())
     proxies = []
     for host in [1, 2, 3]:
         stem = cluster.folder / f"nginx-{host}"

@@ -20,9 +20,13 @@ from support.lab import Lab, address, kill, wait_for
 
 lab = Lab(6)
 PROXY, *BACK_ENDS = lab.hosts
-manual = (pathlib.Path(__file__).parents[2] / "docs" / "operations" / "daemon.md").read_text()
-back_end, proxy, site, script, watcher, head, other_script, other_watcher = re.findall(
-    r"```\w+\n(.*?)```", manual, re.DOTALL)
+docs = pathlib.Path(__file__).parents[2] / "docs"
+manual = (docs / "operations" / "daemon.md").read_text()
+back_end, proxy, watcher = re.findall(r"```\w+\n(.*?)```", manual, re.DOTALL)
+other_watcher = watcher.replace("nginx", "haproxy")
+site, script, head, other_script = (
+    (docs / "examples" / "proxies" / name).read_text()
+    for name in ["nginx-web.conf", "nginx-update.sh", "haproxy.head", "haproxy-update.sh"])
 settings, programs = lab.folder / "nginx", lab.folder / "bin"
 other_settings = lab.folder / "haproxy"
 LISTS = [settings / "web.servers", other_settings / "haproxy.cfg"]
