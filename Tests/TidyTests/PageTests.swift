@@ -22,9 +22,9 @@ import Testing
     }
   }
 
-  @Test func `is in the index, and in a folder that CI reads`() throws {
-    let index = try #require(SourceTree.file("docs/README.md"))
-    let listed = index.links.map(index.resolve) + [index.path]
+  @Test func `is in the index, and in a folder that CI reads`() {
+    let indexes = ["docs/README.md", "docs/internals/README.md"].compactMap(SourceTree.file)
+    let listed = indexes.flatMap { $0.links.map($0.resolve) } + ["docs/README.md"]
     let paths = SourceTree.pages.map(\.path).filter { $0.hasPrefix("docs/") }
     #expect(paths.count > 20)
     expectNone(paths.filter { !listed.contains($0) })
