@@ -1,12 +1,11 @@
 #!/usr/bin/env bash
-# Runs the example MemberWatcher as two processes. The first must print what the guide shows.
+# Runs the example MemberWatcher as two processes. The first must print each event once.
 #
 #   Tests/Scenes/member-watcher.sh PROGRAM
 set -Eeuo pipefail
 # shellcheck source=Tests/Scenes/support/processes.sh
 source "${BASH_SOURCE[0]%/*}/support/processes.sh"
 program=$1
-guide=${BASH_SOURCE[0]%/*}/../../docs/guides/members-and-keys.md
 
 # Starts a process with the port $1, and waits until it reads commands from its pipe.
 start_with_input() {
@@ -40,5 +39,13 @@ wait $! 2>/dev/null || true
 shows 7000 '^node-7001 is down$' 2
 
 # On a machine that stalls, a live member can go down and come up in between.
-diff <(grep -oP '\| `\Knode-7001 [^`]*' "$guide" | grep -v ' is down$') \
-  <(grep '^node-7001 ' "$folder/7000" | grep -vE ' is (down|up)$')
+diff - <(sed -n 's/^node-7001 //p' "$folder/7000" | grep -vE '^is (down|up)$') <<END
+joined
+set role to web, version 1
+set status to busy, version 2
+deleted role, version 3
+set status to busy, version 4
+deleted status, version 5
+left
+restarted
+END

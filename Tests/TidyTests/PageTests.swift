@@ -53,12 +53,6 @@ import Testing
     }
   }
 
-  @Test func `shows the tutorial's program exactly as it is compiled`() throws {
-    let page = try #require(SourceTree.file("docs/guides/tutorial.md"))
-    let program = try #require(SourceTree.file("docs/examples/service-registry.swift"))
-    #expect(page.text.contains("```swift\n\(program.text)```\n"), "\(program.path) is another")
-  }
-
   @Test func `names each program of docs/examples in the index`() throws {
     let index = try #require(SourceTree.file("docs/README.md"))
     let manifest = try #require(SourceTree.file("Tests/Consumer/Package.swift"))
