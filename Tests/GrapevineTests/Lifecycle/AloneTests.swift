@@ -90,6 +90,23 @@ import Testing
     #expect(await code { try await node.leave() } == .unreached)
   }
 
+  @Test func `A map opens without most seeds only once they are given up`() async throws {
+    try network.cut(["10.0.0.2", "10.0.0.3"])
+    let nodes = try [2, 3].map { host in
+      try makeNode {
+        $0 = settings(host)
+        $0.seedAddresses = (1...5).map { "10.0.0.\($0):7000" }
+      }
+    }
+    let key = ClusterKey<Int>("m")
+    try await nodes[0].waitForSize(2)
+    try await nodes[0].waitForSeeds()
+    #expect(await code { try await nodes[0].sharedMap(key, timeout: brief) } == .unreached)
+    try await nodes[0].abandonMissingVoters()
+    try await nodes[0].sharedMap(key, timeout: endless).set("a", 1, timeout: endless)
+    #expect(try await nodes[1].sharedMap(key, timeout: .seconds(10)).current["a"] == 1)
+  }
+
   @Test func `withNode throws only if a broadcast is lost`() async throws {
     _ = try await withNode(settings(2)) { try $0.set("key", "value") }
     #expect(

@@ -122,20 +122,7 @@ extension Node {
     }
     (rules.entryLimit, rules.lifetime) = (entryLimit, timeToLive.map(TimeAmount.init))
     let deadline = MonotonicClock.now() + timeout
-    _ = try await sender.waitForMembers(until: deadline, topic: key.name)
-    // Peers that still search too may not have met the map's members yet.
-    await peerPublisher.waiters.wait(
-      for: searchObstacle == nil || !hub.isMember,
-      until: deadline,
-      on: loop
-    )
-    try hub.checkActive(name)
-    if let obstacle = searchObstacle {
-      let reason = "the map may be on members that this node hasn't found: \(obstacle.rawValue)"
-      throw Task.isCancelled
-        ? .cancelled(name)
-        : NodeError(.unreached, value: key.name, reason: reason, failures: seedFailures)
-    }
+    try await waitForCluster(of: key.name, until: deadline)
     let known: any Sendable = maps.withLock { maps in
       let driver = maps[NameKey(name: key.name)] ?? MapDriver(rules, codec: key.codec, node: self)
       maps[NameKey(name: key.name)] = driver
@@ -150,5 +137,25 @@ extension Node {
       throw NodeError(.keysMissing, value: key.name, reason: reason)
     }
     return SharedMap(driver: driver)
+  }
+
+  /// Waits until the node may take its peers for the cluster, by the rule that locks follow.
+  private func waitForCluster(of map: String, until deadline: Instant) async throws(NodeError) {
+    _ = try await sender.waitForMembers(until: deadline, topic: map)
+    var obstacle: SearchObstacle? {
+      runtime.inspectEngine { engine, _ in engine.roster == nil ? engine.searchObstacle : nil }
+    }
+    await peerPublisher.waiters.wait(
+      for: obstacle == nil || !hub.isMember,
+      until: deadline,
+      on: loop
+    )
+    try hub.checkActive(name)
+    guard let obstacle else { return }
+    guard !Task.isCancelled else { throw .cancelled(name) }
+    let reason =
+      "other members may have the map, and \(obstacle.rawValue): "
+      + "correct the seeds, or run grapevine recover if they are gone for good"
+    throw NodeError(.unreached, value: map, reason: reason, failures: seedFailures)
   }
 }
