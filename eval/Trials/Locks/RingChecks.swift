@@ -122,7 +122,8 @@ final class RingChecks {
     leases.recordProcessEnd(at: node)
     // Exclusion requires that claims outwait a lease which slow rounds have lengthened.
     let memory = simulation.read(node) { engine, _ in engine.leaseMemory }
-    if kind == .host, trial.rules.majorityOf == nil, memory > Self.gapLimit + extraMemory {
+    let mayBeUnseen = kind == .host || expectation == .split
+    if mayBeUnseen, trial.rules.majorityOf == nil, memory > Self.gapLimit + extraMemory {
       allowsLongGapsUntil = max(allowsLongGapsUntil, simulation.now + memory + Self.gapLimit)
     }
     let isHidden = kind == .host && simulation.isMember(node)
