@@ -105,7 +105,7 @@ extension MapContent {
     guard let index = slots.index(forKey: key) else { return }
     body(&slots.values[index])
     let isPublished = slots.values[index].isInCheckpoint || slots.values[index].publisherCount > 0
-    orphans[key] = isPublished ? nil : orphans[key] ?? now
+    orphans[key] = isPublished || Mutation.mapSkipsAdoption.isEnabled ? nil : orphans[key] ?? now
     orphans.releaseSpareCapacity()
   }
 

@@ -72,7 +72,7 @@ extension MapReplica {
     if duties.checkpointSince != .never || hasManyOrphans {
       changes = publishCheckpoint(horizon: content.horizon, now: now)
       stamp = clock.time(at: now)
-    } else if !Mutation.mapSkipsAdoption.isEnabled {
+    } else {
       for key in content.orphans.map(\.key.name).sorted(by: { $0.compareBytes(with: $1) < 0 }) {
         let bytes = content[NameKey(name: key)]?.bytes ?? []
         changes.append(.set(key: rules.key(.record, key), value: bytes))
