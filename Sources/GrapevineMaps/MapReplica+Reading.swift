@@ -26,13 +26,23 @@ extension MapReplica {
       }
     }
     if hasPages {
-      source.checkpoint = readPages(
-        of: member,
-        known: source.checkpoint ?? old?.checkpoint,
-        now: now
-      )
+      let known = source.checkpoint ?? old?.checkpoint
+      source.checkpoint = readPages(known: known, now: now) { member[$0] }
     }
     if !entries.isEmpty || !isWhole { sources[name] = source }
+  }
+
+  /// Merges an instance's last changes, which this node has confirmed but read only after its end.
+  package mutating func read(last entries: [Entry], now: Instant) {
+    var pages: [String: [UInt8]] = [:]
+    for entry in entries {
+      guard let (part, key) = rules.parse(entry.key) else { continue }
+      if part == .page { pages[entry.key] = entry.value }
+      if part == .record, let record = MapRecord(entry.value) {
+        merge(record, of: NameKey(name: key), now: now)
+      }
+    }
+    _ = readPages(known: nil, now: now) { pages[$0] }
   }
 
   /// Records that a member's keys are gone; its records stay in the map.
@@ -47,11 +57,15 @@ extension MapReplica {
   {
     if let old = source.records.removeValue(forKey: key) { count(old, of: key, -1, now: now) }
     guard let record = MapRecord(entry.value) else { return source.records.releaseSpareCapacity() }
-    clock.raise(to: record.stamp, now: now)
-    content.merge(record, of: key, now: now)
+    merge(record, of: key, now: now)
     guard source.isLive else { return }
     source.records[key] = record
     count(record, of: key, 1, now: now)
+  }
+
+  private mutating func merge(_ record: MapRecord, of key: NameKey, now: Instant) {
+    clock.raise(to: record.stamp, now: now)
+    content.merge(record, of: key, now: now)
   }
 
   private mutating func count(_ record: MapRecord, of key: NameKey, _ factor: Int, now: Instant) {
@@ -59,12 +73,12 @@ extension MapReplica {
     content.addPublishers(factor, of: record, key, now: now)
   }
 
-  private mutating func readPages(of member: Member, known: Checkpoint?, now: Instant)
+  private mutating func readPages(known: Checkpoint?, now: Instant, value: (String) -> [UInt8]?)
     -> Checkpoint?
   {
     duties.hasNewSources = true
     var (bytes, pageCount): ([UInt8], Int) = ([], 0)
-    while let page = member[rules.key(.page, "\(pageCount)")] {
+    while let page = value(rules.key(.page, "\(pageCount)")) {
       bytes += page
       pageCount += 1
     }

@@ -28,7 +28,7 @@ final class MapDriver<Value: Sendable>: SnapshotSource {
   init(_ rules: MapRules, codec: Codec<Value>, node: Node) {
     (self.rules, self.codec, sender) = (rules, codec, node.sender)
     decoder = ReportingDecoder(codec, hub: node.hub)
-    reader = FeedReader(.prefix(rules.prefix), node: node)
+    reader = FeedReader(.prefix(rules.prefix), outlivesMembers: true, node: node)
     let (time, now) = (WallClock.microsecondsSince1970(), MonotonicClock.now())
     state = Locked(State(node: node, replica: MapReplica(rules, wallMicroseconds: time, now: now)))
     Task.detached { [self] in await run() }
@@ -161,6 +161,7 @@ extension MapDriver {
       for update in reader.feed.hasChanges ? reader.read(known: state.replica.memberNames) : [] {
         switch update {
         case .unknown(let name): state.replica.forget(name, now: now)
+        case .ended(_, let entries): state.replica.read(last: entries, now: now)
         case .entries(let entries, let member, let isWhole):
           state.replica.read(entries, isWhole: isWhole, of: member, now: now)
         }

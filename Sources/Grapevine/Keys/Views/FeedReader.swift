@@ -5,6 +5,8 @@ import GrapevineTransport
 final class FeedReader: Sendable {
   enum Update {
     case unknown(name: String)
+    /// The unread entries of an instance that has been replaced, or has expired.
+    case ended(String, last: [Entry])
     /// Some of a member's entries, or all that match the feed if `isWhole`.
     case entries([Entry], of: Member, isWhole: Bool)
   }
@@ -17,9 +19,9 @@ final class FeedReader: Sendable {
   /// The most members that a reader looks up under the engine's lock.
   private static var lockedReadLimit: Int { 64 }
 
-  init(_ selection: ViewFeed.Selection, node: Node) {
+  init(_ selection: ViewFeed.Selection, outlivesMembers: Bool = false, node: Node) {
     (runtime, hub, name) = (node.runtime, node.hub, node.name)
-    feed = ViewFeed(selection)
+    feed = ViewFeed(selection, outlivesMembers: outlivesMembers)
     hub.views.add(feed)
   }
 
@@ -59,15 +61,21 @@ final class FeedReader: Sendable {
       return updates
     }
     var copied: (engine: Engine, now: Instant)?
+    var (unread, ended): ([MemberID: [NameKey: Entry]], [MemberID]) = ([:], [])
     let updates: [() -> Update] = runtime.inspectEngine { engine, now in
-      changes = feed.drainChanges()
+      (changes, unread) = (feed.drainChanges(), feed.drainUnread())
+      for id in unread.keys where engine.entrySnapshot(of: id) == nil { ended.append(id) }
       guard changes?.count ?? engine.memberCount > Self.lockedReadLimit else {
         return lookUpAll(in: engine, now: now)
       }
       copied = (copy engine, now)
       return []
     }
-    return copied.map { lookUpAll(in: $0.engine, now: $0.now) } ?? updates
+    // These come first, because the next instance has the same name.
+    let last: [() -> Update] = ended.map { id in
+      { .ended(id.name, last: unread[id]?.map(\.value) ?? []) }
+    }
+    return last + (copied.map { lookUpAll(in: $0.engine, now: $0.now) } ?? updates)
   }
 
   private func lookUp(

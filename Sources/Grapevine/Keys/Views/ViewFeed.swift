@@ -27,6 +27,7 @@ final class ViewFeed: Sendable {
     var viewSize: Int = 0
     /// Many changes that are obsolete; freeing them must wait until the engine is unlocked.
     var discarded: [Change] = []
+    var unread: [MemberID: [NameKey: Entry]] = [:]
   }
 
   /// The number of changes that are tracked beyond the view's size.
@@ -36,10 +37,14 @@ final class ViewFeed: Sendable {
   private static var discardThreshold: Int { 256 }
 
   let selection: Selection
+  /// Whether the reader must also get the values of an instance that ends before they are read.
+  let outlivesMembers: Bool
   let readers = Waiters()
   private let state: Locked<State> = Locked(State())
 
-  init(_ selection: Selection) { self.selection = selection }
+  init(_ selection: Selection, outlivesMembers: Bool = false) {
+    (self.selection, self.outlivesMembers) = (selection, outlivesMembers)
+  }
 
   var hasChanges: Bool { state.withLock { $0.changes?.isEmpty != true } }
 
@@ -66,6 +71,16 @@ final class ViewFeed: Sendable {
       }
       return state.changeCount == 1 || !state.discarded.isEmpty
     }
+  }
+
+  /// Keeps a key's new entry until the next read; nil stands for a delete.
+  func keep(_ entry: Entry?, under key: String, of member: MemberID) {
+    state.withLock { $0.unread[member, default: [:]][NameKey(name: key)] = entry }
+  }
+
+  /// Removes and returns the kept entries; call this under the engine's lock.
+  func drainUnread() -> [MemberID: [NameKey: Entry]] {
+    state.withLock { exchange(&$0.unread, with: [:]) }
   }
 
   /// Wakes the readers, and frees obsolete changes; call this outside the engine's lock.

@@ -26,6 +26,13 @@ final class ViewRouter: Sendable {
     mutating func record(_ key: String, of member: String) {
       if !table.isEmpty { record(key, of: member, in: table.feeds(of: key)) }
     }
+
+    mutating func record(_ entry: Entry?, under key: String, of member: MemberID) {
+      guard !table.isEmpty else { return }
+      let feeds = table.feeds(of: key)
+      for feed in feeds where feed.outlivesMembers { feed.keep(entry, under: key, of: member) }
+      record(key, of: member.name, in: feeds)
+    }
   }
 
   private let state: Locked<State> = Locked(State())
@@ -87,8 +94,8 @@ extension ViewRouter {
 
   func collect(_ event: Event) {
     switch event {
-    case .keySet(let id, let entry): state.withLock { $0.record(entry.key, of: id.name) }
-    case .keyDeleted(let id, let key, _): state.withLock { $0.record(key, of: id.name) }
+    case .keySet(let id, let entry): state.withLock { $0.record(entry, under: entry.key, of: id) }
+    case .keyDeleted(let id, let key, _): state.withLock { $0.record(nil, under: key, of: id) }
     case .joined, .leaving, .left, .down, .up, .replaced: collectStatus(of: event.member.name)
     case .expired(let id):
       collectStatus(of: id.name)

@@ -33,7 +33,7 @@ final class ViewSource<Value: Sendable>: SnapshotSource {
     }
     for update in reader.read(known: index.memberNames) {
       switch update {
-      case .unknown(let name): index.remove(name)
+      case .unknown(let name), .ended(let name, _): index.remove(name)
       case .entries(_, let member, _)
       where !member.isLive || member.isLeaving && members == .staying:
         index.remove(member.name)
