@@ -21,10 +21,22 @@ extension HandOverTrial {
     for worker in workers {
       worker.changeRole { try $0.beginLeaving(now: $1) }
       let successor = addWorker()
-      while !successor.isInRing { try run(for: Self.tick) }
-      try run(for: .seconds(5))
+      let deadline = simulation.now + RingChecks.settlingLimit
+      while !isReady(successor) {
+        try run(for: Self.tick)
+        guard simulation.now < deadline else { throw checks.settlingViolation }
+      }
+      try run(for: .seconds(2))
     }
     try settle()
+  }
+
+  /// Returns whether a worker would pass the readiness probe, for which a rollout must wait.
+  private func isReady(_ worker: SimulatedWorker) -> Bool {
+    worker.isInRing
+      && simulation.read(worker.node) {
+        $0.livePeerCount > 0 && $0.firstStartingRing(now: $1) == nil
+      }
   }
 
   /// Returns whether `nodes` are most of the voters of each set that the `askers` know.
