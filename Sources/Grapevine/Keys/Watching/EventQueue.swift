@@ -29,7 +29,8 @@ final class EventQueue: Sendable {
   /// One input of the engine can cause many events, and a snapshot is possible only after them.
   fileprivate struct Overflow {
     var restOfInput: [Event] = []
-    var snapshot: (engine: Engine, now: Instant)?
+    /// Lists the members from a copy of the engine, which is too large to be part of each step.
+    var snapshot: (@Sendable () -> [Member])?
   }
 
   private final class CatchUp: Sendable {
@@ -103,7 +104,7 @@ final class EventQueue: Sendable {
   }
 
   func recordSnapshot(_ engine: borrowing Engine, now: Instant) {
-    let snapshot = (copy engine, now)
+    let snapshot: @Sendable () -> [Member] = { [engine = copy engine] in engine.members(now: now) }
     state.withLock { if $0.overflow?.snapshot == nil { $0.overflow?.snapshot = snapshot } }
   }
 
@@ -154,10 +155,10 @@ final class EventQueue: Sendable {
 
   /// Delivers what a gap has changed as events, or else logs the gap.
   func finishReport(of gap: Gap, catchesUp: Bool) {
-    guard catchesUp, let overflow = gap.overflow, let (engine, now) = overflow.snapshot else {
+    guard catchesUp, let overflow = gap.overflow, let snapshot = overflow.snapshot else {
       return log.write(.warning, "a subscriber was too slow", ["missed": "\(gap.count)"])
     }
-    let known = engine.members(now: now).map(\.keepingEndedKeys)
+    let known = snapshot().map(\.keepingEndedKeys)
     let catchUp = CatchUp(Difference(after: overflow.restOfInput, from: known, to: gap.members))
     state.withLock { if !$0.isDiscarded { $0.catchUp = catchUp } }
   }
