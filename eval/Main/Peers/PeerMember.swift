@@ -16,6 +16,16 @@ internal import GrapevineTransport
 /// - `fill COUNT` sets that many keys to 100 random bytes, and prints `holds COUNT`.
 /// - `fetch ADDRESS COUNT` joins a filled member, and prints `holds COUNT` once it has the keys.
 enum PeerMember {
+  private struct Recorder: Watcher {
+    let record: Locked<EventRecord>
+
+    func didJoin(_ member: MemberID) { record.withLock { $0.recordJoin() } }
+    func didGoDown(_ member: MemberID) { record.withLock { $0.recordDown(member.name) } }
+    func didSet(_ entry: Entry, of member: MemberID) {
+      record.withLock { $0.recordValue(entry.value) }
+    }
+  }
+
   /// Runs until standard input ends.
   static func run(name: String) throws {
     var configuration = Node.Configuration()
@@ -33,9 +43,7 @@ enum PeerMember {
         try node.set("v", EventRecord.value(mark: Int(words[1]) ?? 0, writeCount: writeCount))
       case ("expect", 2):
         record.withLock { $0.expectedCount = Int(words[1]) ?? 0 }
-        node.watch(.joined) { _ in record.withLock { $0.recordJoin() } }
-        node.watch(.down) { member in record.withLock { $0.recordDown(member.name) } }
-        node.watch(.keySet) { _, entry in record.withLock { $0.recordValue(entry.value) } }
+        node.watch(Recorder(record: record))
       case ("join", 2): join(node, to: words[1]) { _ in }
       case ("report", 1):
         for line in record.withLock({ $0.drainLines() }) { StandardOutput.write(line + "\n") }
