@@ -61,9 +61,12 @@ extension Engine {
   /// Records that the socket accepted `count` of the queued bytes.
   package mutating func streamWrote(_ id: StreamID, _ count: Int, now: Instant) {
     tick(now)
-    guard node.streams.isOpen(id) else { return }
+    guard let session = node.streams.find(id) else { return }
     node.streams.recordWritten(count, on: id, now: node.clock)
     produceOutput(id)
+    if session.purpose == .messages, let peer = session.peer {
+      messaging.resumeStream(to: peer, &node)
+    }
     resumeStreams()
   }
 

@@ -58,6 +58,30 @@ import Testing
     #expect(simulation.engine(at: 0).pendingReplicationWaits.isEmpty)
   }
 
+  @Test func `a call of 1 MiB takes one trip on an open stream`() throws {
+    let simulation = try formed(2)
+    (simulation.conditions.latency, simulation.conditions.streamWindow) = (
+      .fixed(.milliseconds(10)), 1 << 21
+    )
+    let name = simulation.engine(at: 1).localID.name
+    var count: Int = 0
+    simulation.eventHandler = { if case .message(.call) = $0.event { count += 1 } }
+    for pause in [300, 15] {
+      try simulation.mutate(0) {
+        _ = try $0.call(
+          .send,
+          Array(repeating: 1, count: 1 << 20),
+          on: "t",
+          to: [name],
+          deadline: $1 + .seconds(5),
+          now: $1
+        )
+      }
+      try simulation.run(for: .milliseconds(pause))
+    }
+    #expect(count == 2)
+  }
+
   @Test func `a broadcast of 1 MiB takes five round trips on a long path`() throws {
     let simulation = try formed(8)
     simulation.conditions.latency = .fixed(.milliseconds(10))

@@ -235,10 +235,12 @@ extension Streams {
     index(of: id).map { entries[$0].outgoing.queuedSize } != 0
   }
 
-  /// Returns whether a stream's queue, and all queues together, are less than half full.
-  func hasSpareCapacity(on id: StreamID) -> Bool {
-    guard let index = index(of: id) else { return false }
-    return entries[index].outgoing.unsentSize < queueLimit / 2 && unsentSize < memoryLimit / 2
+  /// Returns whether a stream's queue has room, and all queues together are less than half full.
+  ///
+  /// Bulk data gets half of a queue, so that it doesn't crowd out receipts.
+  func hasSpareCapacity(on id: StreamID, isBulk: Bool) -> Bool {
+    guard let index = index(of: id), unsentSize < memoryLimit / 2 else { return false }
+    return entries[index].outgoing.unsentSize < queueLimit / (isBulk ? 2 : 1)
   }
 
   /// Returns whether another large message may be queued, and throttles the stream if not.

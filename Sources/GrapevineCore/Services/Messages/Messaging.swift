@@ -199,6 +199,13 @@ extension Messaging {
     schedule()
   }
 
+  /// Continues a channel that has waited for room on the stream to a member.
+  mutating func resumeStream(to key: MemberKey, _ node: inout LocalNode) {
+    guard let id = courier.streamWaiters.removeValue(forKey: key) else { return }
+    outgoing.table.update(id) { $0.send(&courier, &node) }
+    schedule()
+  }
+
   mutating func cancel(_ id: CallID, at now: Instant) {
     calls.remove(id)
     recordProgress(at: now)

@@ -28,6 +28,8 @@ struct Courier: Sendable {
   ///
   /// Closing an idle stream removes the member's entry.
   var streamOpenedAt: [MemberKey: Instant] = [:]
+  /// For each member, the channel that has last found its stream full.
+  var streamWaiters: [MemberKey: ChannelID] = [:]
   /// Until when calls and responses wait to share packets, and the channels that hold some.
   var batch: (endsAt: Instant, channels: [ChannelID]) = (.zero, [])
   /// The time from which segments may travel in trains again, since a path may drop only those.
@@ -54,21 +56,25 @@ struct Courier: Sendable {
   mutating func forget(_ key: MemberKey) {
     indirectRoutes[key] = nil
     streamOpenedAt[key] = nil
+    streamWaiters[key] = nil
     indirectRoutes.releaseSpareCapacity()
     streamOpenedAt.releaseSpareCapacity()
+    streamWaiters.releaseSpareCapacity()
     paths.forget(key)
   }
 
   /// Returns whether a channel may send a segment to a peer now.
   ///
   /// On a packet route, a channel that may not send is queued on the peer's path. On a stream
-  /// route, the channel isn't queued, and the caller must retry.
+  /// route, only the last such channel is resumed, and the others must retry.
   mutating func admit(_ id: ChannelID, to peer: Peer, _ node: inout LocalNode) -> Bool {
     guard peer.route == .stream else {
       return paths.admit(id, to: .member(peer.key), at: node.clock)
     }
-    return Self.stream(to: peer.key, &node).map { node.streams.hasSpareCapacity(on: $0.id) }
-      ?? false
+    guard let stream = Self.stream(to: peer.key, &node) else { return false }
+    if node.streams.hasSpareCapacity(on: stream.id, isBulk: true) { return true }
+    streamWaiters[peer.key] = id
+    return false
   }
 
   /// Returns whether the packet queue is less than half full.
@@ -128,7 +134,8 @@ extension Courier {
   }
 
   private mutating func send(frame: [UInt8], to key: MemberKey, _ node: inout LocalNode) {
-    guard let stream = Self.stream(to: key, &node)?.id, node.streams.hasSpareCapacity(on: stream)
+    guard let stream = Self.stream(to: key, &node)?.id,
+      node.streams.hasSpareCapacity(on: stream, isBulk: false)
     else { return }
     node.streams.enqueue(frames: [frame], on: stream)
     node.flush(stream)
