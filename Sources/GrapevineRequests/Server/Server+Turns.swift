@@ -12,6 +12,8 @@ struct KeyTurn: Sendable {
   /// The requests in the line that handlers have made, which may borrow the turn.
   var nested: Line = Line()
 
+  var isUnused: Bool { holders.isEmpty && readers.isEmpty && line.isEmpty }
+
   /// Returns whether a request must wait for readers, other than those that wait for it.
   func hasReaders(before job: Job) -> Bool { readers.contains { !job.callers.contains($0) } }
 }
@@ -105,6 +107,9 @@ extension Server {
   }
 
   private mutating func passTurn(of key: UInt64) {
+    if let index = turns.index(forKey: key), turns.values[index].isUnused {
+      return _ = turns.remove(at: index)
+    }
     if let job = turns[key]?.holders.last, requests[job.number]?.awaitsReaders == true,
       !hasReaders(before: job)
     {
@@ -120,7 +125,7 @@ extension Server {
         return hold(next, as: .awaitingRoom)
       }
     }
-    if turns[key].map({ $0.holders.isEmpty && $0.readers.isEmpty }) == true { turns[key] = nil }
+    if turns[key]?.isUnused == true { turns[key] = nil }
   }
 
   private func admits(_ job: Job, to turn: KeyTurn) -> Bool {

@@ -44,6 +44,8 @@ public final class OwnershipLock: Sendable {
     var isRenewing: Bool = false
     /// Whether ``LockRing/heldLock(of:)`` has returned the lock.
     var isShared: Bool = false
+    /// The end of the last lease under which the engine has confirmed the lock.
+    var confirmedUntil: Instant = .zero
     var lastWorkID = 0
     var work: [Int: Work] = [:]
   }
@@ -163,6 +165,18 @@ extension OwnershipLock {
   ///
   /// Another node can take the lock one gossip interval after that time.
   package var leaseEnd: Instant? { driver.engineStore?.leaseTerm?.upperBound }
+
+  /// Like ``isHeld``, but takes the engine's lock only once in each lease.
+  ///
+  /// If the engine gives the lock up before the lease ends, it reports that at once.
+  var isCovered: Bool {
+    let now = MonotonicClock.now()
+    if state.withLock({ $0.phase != .ended && now < $0.confirmedUntil }) { return true }
+    let end = leaseEnd ?? .zero
+    guard isHeld else { return false }
+    state.withLock { $0.confirmedUntil = end }
+    return true
+  }
 
   /// Waits until the lease is extended beyond `end`, and returns its new end.
   ///

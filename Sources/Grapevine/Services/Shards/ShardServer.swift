@@ -163,7 +163,7 @@ extension ShardServer {
     guard ring.usesPlacement else {
       return ShardReply.refusal("the servers differ in their number of shards").response
     }
-    guard let encoded = job.request, lock.isHeld else { return .noListener }
+    guard let encoded = job.request, lock.isCovered else { return .noListener }
     let request: Request
     do {
       request = try decoder.decode(
@@ -181,7 +181,7 @@ extension ShardServer {
       responder.update { $0.markOnlyReading(job, now: $1) }
     } else if responder.read({ $0.hasReaders(before: job) }) {
       if let refusal = await responder.awaitReaders(job) { return refusal }
-      guard lock.isHeld else { return .noListener }
+      guard lock.isCovered else { return .noListener }
     }
     let response: CallResponse
     do {
@@ -193,7 +193,7 @@ extension ShardServer {
       guard !onlyWaits || !Task.isCancelled else { return .noListener }
       response = .failure(error)
     }
-    guard lock.isHeld, responder.read({ $0.isInShard(job.number) }) else {
+    guard lock.isCovered, responder.read({ $0.isInShard(job.number) }) else {
       let reason = "the lock or its drain period ended during the request"
       return .failure(NodeError(.lockNotHeld, value: lock.key, reason: reason))
     }

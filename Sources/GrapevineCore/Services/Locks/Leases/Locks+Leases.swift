@@ -2,7 +2,13 @@
 extension Locks {
   /// Returns the lease that covers a ring's locks.
   subscript(leaseIn ring: RingID?) -> Lease {
-    get { index(of: ring).flatMap { rings[$0].majority?.lease } ?? voting.lease }
+    _read {
+      if let index = index(of: ring), let majority = rings[index].majority {
+        yield majority.lease
+      } else {
+        yield voting.lease
+      }
+    }
     _modify {
       guard let index = index(of: ring), var majority = rings[index].majority.take() else {
         yield &voting.lease
