@@ -86,12 +86,14 @@ struct Courier: Sendable {
 
   /// Returns the maximum size of a record sent to a peer, in bytes.
   ///
-  /// A receiver makes progress only on complete records, so a stream uses large records only if the
-  /// round trip is under a millisecond.
+  /// A receiver makes progress only on complete records, so a stream uses large records only on a
+  /// short path without a long queue.
   func maximumRecordSize(to peer: Peer, packetSize: Int) -> Int {
     guard peer.route == .stream else { return packetSize - ChannelSection.overhead }
-    return paths[peer.key].delay.average ?? .max < .milliseconds(1)
-      ? FrameKind.payloadLimit : 16_384
+    let delay = paths[peer.key].delay
+    let isFast =
+      delay.times.shortest < .milliseconds(1) && delay.average ?? .max < .milliseconds(10)
+    return isFast ? FrameKind.payloadLimit : 16_384
   }
 }
 
