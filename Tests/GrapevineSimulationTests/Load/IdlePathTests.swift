@@ -58,6 +58,16 @@ import Testing
     #expect(simulation.engine(at: 0).pendingReplicationWaits.isEmpty)
   }
 
+  @Test(arguments: [(3, 50_000), (12, 1_100), (12, 50_000)])
+  func `a write is confirmed soon after its arrival`(count: Int, size: Int) throws {
+    let simulation = try formed(count)
+    simulation.conditions.latency = .fixed(.microseconds(50))
+    let version = try simulation.set(0, "key", String(repeating: "v", count: size))
+    simulation.mutate(0) { _ = $0.beginReplicationWait(upTo: version, deadline: .never, now: $1) }
+    try simulation.run(for: .milliseconds(3))
+    #expect(simulation.engine(at: 0).pendingReplicationWaits.isEmpty)
+  }
+
   @Test func `a call of 1 MiB takes one trip on an open stream`() throws {
     let simulation = try formed(2)
     (simulation.conditions.latency, simulation.conditions.streamWindow) = (

@@ -45,6 +45,7 @@ struct ReplicationWaits: Sendable {
       needsPeer: company != nil,
       awaitsJoin: company?.isJoining == true,
       sequence: node.nextSequence(),
+      startedAt: node.clock,
       dueAt: isSmall ? node.clock : min(node.clock.advanced(by: InquiryBatch.pause), deadline),
       backoff: isSmall
         ? min(InquiryBatch.pause + 2 * node.roundTrip, ReplicationWait.usualBackoff)
@@ -124,8 +125,10 @@ struct ReplicationWaits: Sendable {
       wait.dueAt = node.clock.advanced(by: InquiryBatch.pause)
     } else {
       wait.cursor = 0
-      wait.dueAt = node.clock.advanced(by: wait.backoff)
-      wait.backoff = min(wait.backoff * 2, max(node.interval, ReplicationWait.usualBackoff))
+      let limit = max(node.interval, ReplicationWait.usualBackoff)
+      wait.dueAt = node.clock.advanced(
+        by: min(wait.backoff + node.clock.since(wait.startedAt), limit)
+      )
     }
     wait.dueAt = min(wait.dueAt, max(wait.deadline, node.clock.advanced(by: .nanoseconds(1))))
     waits[index] = wait
@@ -145,6 +148,7 @@ struct ReplicationWaits: Sendable {
     var index = 0
     while index < waits.count {
       let wait = waits[index]
+      if sequence == wait.sequence, version < wait.version { waits[index].askSoon(now: node.clock) }
       guard version >= wait.version, sequence == nil || sequence == wait.sequence,
         let position = wait.unconfirmed.firstIndex(of: peer)
       else {
@@ -191,11 +195,20 @@ struct ReplicationWait: Sendable {
   let sequence: SequenceNumber
   /// The number of unconfirmed members that have been asked in the current round.
   var cursor = 0
+  let startedAt: Instant
   var dueAt: Instant
-  var backoff: TimeAmount
+  /// The delay before the second round of requests; later ones add the age of the wait.
+  let backoff: TimeAmount
 
-  /// The delay before the second round of requests in a large cluster; later ones double.
+  /// The ``backoff`` in a large cluster.
   static let usualBackoff = TimeAmount.milliseconds(50)
+
+  /// Brings the next round forward, because a request has overtaken the change.
+  mutating func askSoon(now: Instant) {
+    let age = now.since(startedAt)
+    guard cursor == 0, age < Self.usualBackoff else { return }
+    dueAt = min(dueAt, now.advanced(by: max(age.quarter, .microseconds(100))))
+  }
 
   func isBlocked(_ company: ReplicationWaits.Company) -> Bool {
     awaitsJoin || needsPeer && company.missesPeers
