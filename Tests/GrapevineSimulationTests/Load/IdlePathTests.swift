@@ -92,6 +92,18 @@ import Testing
     #expect(count == 2)
   }
 
+  @Test func `a small call doesn't wait for large ones on another topic`() throws {
+    let cluster = try MessageCluster(2)
+    cluster.simulation.conditions.nodeBandwidth = 2_500_000
+    for _ in 0..<4 {
+      try cluster.call(.send, String(repeating: "v", count: 1 << 20), to: [1], on: "large")
+    }
+    try cluster.run(for: .seconds(1))
+    try cluster.ask("small", of: [1])
+    try cluster.run(atMost: .milliseconds(100)) { cluster.calls.contains { $0.isQuestion } }
+    #expect(cluster.metrics(0).packetsOut > 0)
+  }
+
   @Test func `a broadcast of 1 MiB takes five round trips on a long path`() throws {
     let simulation = try formed(8)
     simulation.conditions.latency = .fixed(.milliseconds(10))

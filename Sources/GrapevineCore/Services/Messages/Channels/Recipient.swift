@@ -16,8 +16,8 @@ struct Recipient: Sendable {
   var lag = Lag()
   /// The last round trip of a poll since the member had all bytes, and the shortest recent one.
   var roundTrip: (latest: TimeAmount, shortest: TimeAmount) = (.zero, .max)
-  /// The end offset of the last bytes that were sent to the member over a stream.
-  var streamedUpTo: UInt64 = 0
+  /// The end of the last bytes that were sent over a stream, and the last poll that followed them.
+  var streamed: (end: UInt64, poll: Instant) = (0, .zero)
   /// The time of the first poll since the member last made progress.
   private var stalledAt = Instant.never
   /// The send time of the latest poll that the member has answered.
@@ -105,7 +105,7 @@ extension Recipient {
     )
     guard !isStreaming(&node) else {
       // Send the poll on the stream, since a packet would overtake the bytes that it asks about.
-      nextPollAt = now.advanced(by: 4 * pollInterval)
+      (nextPollAt, streamed.poll) = (now.advanced(by: 4 * pollInterval), clock)
       return courier.send(record, to: Courier.Peer(key: key, route: .stream), &node)
     }
     let (stall, roundTrip) = (stallDuration(at: now), courier.paths[key].delay.average ?? .zero)
@@ -126,7 +126,7 @@ extension Recipient {
 
   /// Returns whether bytes are in flight to the member on a stream that hasn't stalled.
   private func isStreaming(_ node: inout LocalNode) -> Bool {
-    position < streamedUpTo && stallDuration(at: node.clock) < 2 * node.responseTimeout
+    position < streamed.end && stallDuration(at: node.clock) < 2 * node.responseTimeout
       && Courier.hasStream(to: key, &node)
   }
 }
@@ -189,7 +189,7 @@ extension Recipient {
     }
     guard count > 0 else { return false }
     gaps = []
-    if peer.route == .stream { streamedUpTo = max(streamedUpTo, lastRepair.end) }
+    if peer.route == .stream { streamed.end = max(streamed.end, lastRepair.end) }
     repairCount += 1
     let isRateLimited = courier.busyUntil.since(node.clock) > 4 * Courier.rateLimitSlack
     lastRepair.time = isRateLimited ? courier.busyUntil : courier.paths.lastPoll

@@ -64,7 +64,7 @@ struct Transmitter: Sendable {
 
   /// Records that the bytes sent so far are on a stream to the channel's only recipient.
   mutating func recordStreamed() {
-    for index in recipients.indices { recipients[index].streamedUpTo = sent }
+    for index in recipients.indices { recipients[index].streamed.end = sent }
   }
 
   mutating func audience(_ node: inout LocalNode) -> Audience {
@@ -174,12 +174,15 @@ struct Transmitter: Sendable {
         courier.paths[peer.key].delay.addOvertaken(node.clock.since(clock), at: node.clock)
       }
       guard isLatest else { return }
-      courier.recordReply(from: peer)
       if recipients[index].position + 2 * UInt64(node.configuration.messages.window) < sent {
         recipients[index].lag.extendProbation(at: node.clock)
       }
       let isLagging = recipients[index].lag.isLagging(at: node.clock)
-      courier.paths.handleReply(to: clock, from: peer, isLagging: isLagging, &node)
+      // A poll that took only the stream says nothing about packets, which small calls should take.
+      if peer.route != .stream || clock > recipients[index].streamed.poll {
+        courier.recordReply(from: peer)
+        courier.paths.handleReply(to: clock, from: peer, isLagging: isLagging, &node)
+      }
       recipients[index].lag.isCongested = courier.paths.hasOwnQueue(peer.key, at: node.clock)
       recipients[index].roundTrip = courier.paths[peer.key].delay.times
       let overdue =
