@@ -29,7 +29,11 @@ extension LoopTurn {
       return
     }
     tunnel.enqueue(packet.frame, at: now)
-    if tunnel.isOpen { table.tunnels.markUnflushed(tunnel) }
+    guard tunnel.isOpen else { return }
+    table.tunnels.markUnflushed(tunnel)
+    // A burst may exceed the queue, and still fit the socket.
+    let half = table.tunnels.limits.queueLimit / 2
+    if half..<half + packet.frame.count ~= tunnel.queuedByteCount { flushTunnels() }
   }
 
   private mutating func openTunnel(for request: DialQueue.Request, at now: Instant) {

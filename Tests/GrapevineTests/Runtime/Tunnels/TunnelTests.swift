@@ -179,6 +179,23 @@ import Testing
     }
   }
 
+  @Test func `A window of broadcasts fits a tunnel`() async throws {
+    let nodes = try await makeNodes("a", "b")
+    let (topic, count) = (ClusterTopic<[UInt8]>("large"), Locked(0))
+    try nodes[1].receive(topic) { _, _ in count.withLock { $0 += 1 } }
+    // Until the tunnel is open, nothing leaves its queue.
+    try await nodes[0].send(topic, [], to: "b")
+    for _ in 0..<10 {
+      try await nodes[0].broadcast(
+        topic,
+        Array(repeating: 1, count: 200_000),
+        timeout: .seconds(30)
+      )
+    }
+    try await eventually("b has all") { count.withLock { $0 } == 11 }
+    #expect(nodes[0].transportMetrics.sendsBufferFull == 0)
+  }
+
   @Test func `A tunnel to a peer that never reads fails without blocking other peers`() async throws
   {
     let nodes = try await makeNodes("a", "b") {
