@@ -112,6 +112,7 @@ extension Replication {
     guard let index = antiEntropy.indexOfSync(on: id) else { return }
     if let slot = node.members.slot(of: key) { applyEarlySections(of: key, slot, &node) }
     antiEntropy.syncs[index].hasProgress = true
+    node.outbox.arrivals.record(at: node.clock)
     node.streams.recordProgress(at: node.clock, on: id)
   }
 

@@ -16,24 +16,61 @@ import Testing
     simulation.mutate(node) { try? $0.broadcast([0], on: "step", now: $1) }
   }
 
-  @Test(arguments: [true, false], [2, 3])
-  func `a chain of 100 steps takes a trip for each`(isWrite: Bool, length: Int) throws {
+  /// Runs a chain among `length` members that each take `work` for a step; returns its steps.
+  private func chain(isWrite: Bool, length: Int, work: Duration, for time: Duration) throws -> Int {
     let simulation = try formed(6)
     var count: Int = 1
     simulation.eventHandler = { [unowned simulation] observed in
       switch observed.event {
       case .member(.keySet), .message(.broadcast):
-        guard count < 100, observed.node == count % length else { return }
+        guard observed.node == count % length else { return }
         count += 1
-        simulation.schedule(at: observed.time + .microseconds(100)) {
+        simulation.schedule(at: observed.time + work) {
           step(count, by: observed.node, isWrite: isWrite, in: $0)
         }
       default: break
       }
     }
     step(1, by: 0, isWrite: isWrite, in: simulation)
-    try simulation.run(for: .milliseconds(115))
-    #expect(count == 100)
+    try simulation.run(for: time)
+    return count
+  }
+
+  @Test(arguments: [true, false], [2, 3])
+  func `a chain of 100 steps takes a trip for each`(isWrite: Bool, length: Int) throws {
+    #expect(
+      try chain(isWrite: isWrite, length: length, work: .microseconds(100), for: .milliseconds(115))
+        >= 100
+    )
+  }
+
+  @Test(arguments: [true, false]) func `two members that take turns may be slower`(isWrite: Bool)
+    throws
+  {
+    #expect(
+      try chain(isWrite: isWrite, length: 2, work: .microseconds(700), for: .milliseconds(195))
+        >= 100
+    )
+    #expect(
+      try chain(isWrite: isWrite, length: 2, work: .microseconds(1_200), for: .milliseconds(22))
+        >= 10
+    )
+  }
+
+  @Test(arguments: [true, false], [500, 1_500])
+  func `two members that write at the same pace share packets`(isWrite: Bool, offset: Int) throws {
+    let counts = try [1, 2].map { writerCount in
+      let simulation = try formed(6)
+      let before = simulation.sum(\.packetsOut)
+      for number in 0..<1_000 {
+        step(number, by: 0, isWrite: isWrite, in: simulation)
+        try simulation.run(for: .microseconds(1_000 + offset))
+        if writerCount == 2 { step(number, by: 1, isWrite: isWrite, in: simulation) }
+        try simulation.run(for: .microseconds(2_000 - offset))
+      }
+      return simulation.sum(\.packetsOut) - before
+    }
+    #expect(counts[1] * 10 <= counts[0] * 25)
   }
 
   @Test(arguments: [true, false])
