@@ -111,6 +111,8 @@ extension Engine {
     if replication.endSync(on: id) {
       announceUpdate()
       replication.recordSync(with: MemberKey(peer), now: node.clock)
+    } else if session.owner == .download {
+      replication.recordEmptyDownload(from: MemberKey(peer), now: node.clock)
     }
     guard let ticket = session.owner.joinTicket else { return }
     let isAdmitted = node.members.contains(MemberKey(peer)) || node.hasCapacity(for: peer)

@@ -149,6 +149,12 @@ extension Replication {
     antiEntropy.exchanges.update(peer) { $0.recordOverLimit(size, now: now) }
   }
 
+  /// Handles a download that has ended without an update.
+  mutating func recordEmptyDownload(from peer: MemberKey, now: Instant) {
+    guard antiEntropy.exchanges.update(peer, { $0.excuseFirstStream() }) else { return }
+    flow.pulls.resumeGaps(now: now)
+  }
+
   /// Resets the back-off after a stream to a peer delivered an update.
   mutating func recordSync(with peer: MemberKey, now: Instant) {
     antiEntropy.exchanges.update(peer) { $0.endBackoff() }

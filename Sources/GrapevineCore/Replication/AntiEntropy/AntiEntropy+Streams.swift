@@ -73,7 +73,7 @@ extension AntiEntropy {
       (exchange.unansweredCount, exchange.vainRequests) = (0, nil)
       exchange.introductionCount = 0
       exchange.streamBackoff = min(
-        max(exchange.streamBackoff * 2, Download.stallTimeout.quarter),
+        max(exchange.streamBackoff * 2, Exchange.firstStreamBackoff),
         maxBackoff
       )
       exchange.streamAllowedAt = now.advanced(by: exchange.streamBackoff)

@@ -45,6 +45,7 @@ package struct Exchange: Sendable {
 
   init(peer: MemberKey) { self.peer = peer }
 
+  static var firstStreamBackoff: TimeAmount { Download.stallTimeout.quarter }
   /// The maximum back-off between streams that deliver nothing new.
   static let streamBackoffLimit = TimeAmount.seconds(30)
 
@@ -63,6 +64,13 @@ package struct Exchange: Sendable {
   /// Allows the next stream at once, unless this node has refused state.
   mutating func endBackoff() {
     streamAllowedAt = streamAllowedAt - exchange(&streamBackoff, with: .zero)
+  }
+
+  /// Allows one more stream at once after the first in vain, which another may have overtaken.
+  mutating func excuseFirstStream() -> Bool {
+    guard streamBackoff == Self.firstStreamBackoff else { return false }
+    streamAllowedAt = streamAllowedAt - streamBackoff
+    return true
   }
 
   /// Resets the exchange, because both nodes have the same state.
