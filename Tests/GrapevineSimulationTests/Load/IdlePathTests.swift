@@ -137,8 +137,10 @@ import Testing
     }
     try cluster.run(for: .seconds(1))
     try cluster.ask("small", of: [1])
-    try cluster.run(atMost: .milliseconds(100)) { cluster.calls.contains { $0.isQuestion } }
-    #expect(cluster.metrics(0).packetsOut > 0)
+    try cluster.run(for: .milliseconds(100))
+    #expect(cluster.calls.contains { $0.isQuestion })
+    // The link was still full.
+    #expect(cluster.calls.count { !$0.isQuestion } < 4)
   }
 
   @Test func `a broadcast of 1 MiB takes five round trips on a long path`() throws {
