@@ -12,6 +12,10 @@ build_address() {
 }
 build_thread() { build_some_tests thread 'GrapevineTests GrapevineTransportTests' --sanitize=thread; }
 
+needs_namespaces
+needs nft nftables
+needs conntrack conntrack
+needs socat socat
 needs promtool prometheus
 once build_address
 once build_thread
