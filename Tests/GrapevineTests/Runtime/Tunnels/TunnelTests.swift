@@ -128,7 +128,8 @@ import Testing
     }
   }
 
-  @Test func `A cluster with more members than the tunnel limit keeps working`() async throws {
+  @Test(.slow)
+  func `A cluster with more members than the tunnel limit keeps working`() async throws {
     let nodes = try await makeNodes("a", "b", "c", "d", "e", "f") {
       $0.gossip.interval = .milliseconds(100)
       $0.tunnelLimits.outboundLimit = 2
