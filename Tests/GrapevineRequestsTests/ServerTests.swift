@@ -73,6 +73,20 @@ struct ServerTests {
     #expect(connectionCount...max(32, 4 * connectionCount) ~= peak)
   }
 
+  @Test func `A burst of answers from memory doesn't hide a pool's queue`() {
+    var bench = Bench()
+    for number in 1...24 { bench.ask("\(number)") }
+    for number in 2...23 { bench.end(number) }
+    bench.run(for: 0.3)
+    for number in [1, 24] { bench.end(number) }
+    for number in 25...40 { bench.ask("\(number)") }
+    bench.run(for: 0.7)
+    bench.end(30)
+    bench.run(for: 0.4)
+    bench.ask("late")
+    #expect(bench.keys.last == "40")
+  }
+
   @Test(arguments: [false, true])
   func `A stuck handler is cancelled, and reloads its shard only if it throws`(throwing: Bool) {
     var bench = Bench()

@@ -9,8 +9,10 @@ import GrapevineCore
 /// The third fact is enough if the handlers fill all places, and are cancelled at their timeouts.
 /// Their queries may go on, so the handlers that take their places would lengthen the queue.
 struct PoolEvidence: Sendable {
-  /// The concurrency of the last handler that showed the first fact.
+  /// The lowest concurrency among the last overlapping handlers that showed the first fact.
   private var baseline: Int?
+  /// When the handler with that concurrency returned.
+  private var baselineEnd: Instant = .zero
   /// Until when the second fact counts.
   private var isSlowUntil: Instant = .zero
   /// The number of timeouts in a row that showed the third fact.
@@ -27,7 +29,9 @@ struct PoolEvidence: Sendable {
     // Once calls wait for their places too, only the quicker handlers can still return in time.
     let time = now < isSlowUntil ? run.wait + run.time : run.time
     let isSlow = time > run.timeout / 3 * 2 && run.concurrency > baseline ?? .max
-    if run.isQuick, !isSlow { baseline = run.concurrency }
+    // In a burst, a handler's concurrency includes those that return at once, and use no queue.
+    let isBetter: Bool = now - run.time >= baselineEnd || run.concurrency < baseline ?? .max
+    if run.isQuick, !isSlow, isBetter { (baseline, baselineEnd) = (run.concurrency, now) }
     (isSlowUntil, timeoutCount) = (isSlow ? now.advanced(by: 2 * run.timeout) : .zero, 0)
   }
 
