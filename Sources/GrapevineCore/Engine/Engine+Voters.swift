@@ -11,7 +11,7 @@ extension Engine {
     node.members.state(node.slot).find(ReservedKeys.roster)?.value
   }
 
-  /// Whether the others would have to found a new roster if this node left now.
+  /// Whether the others would need a new roster, or wait longer for locks, if this node left now.
   ///
   /// That ends with a `leaseRenewed` event, once the node has announced that it is leaving.
   package var isNeededAsVoter: Bool { roster != nil && locks.voting.isNeededAsVoter(node) }

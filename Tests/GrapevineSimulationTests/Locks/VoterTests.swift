@@ -350,6 +350,25 @@ import Testing
     #expect(ring.epoch(at: 0) == epoch)
   }
 
+  @Test(arguments: [true, false])
+  func `voters that leave don't prolong the wait for a dead holder`(isHolderDead: Bool) throws {
+    let ring = try SimulatedRing(count: 7)
+    try ring.run(10)
+    let voters = try #require(ring.voters(at: 0).last)
+    let others = ring.simulation.nodeIndices.filter { !voters.contains($0) }
+    try ring.claim(at: others[0])
+    if isHolderDead { ring.simulation.crash(others[0]) } else { ring.release(at: others[0]) }
+    try ring.claim(at: others[1], for: 2)
+    for voter in voters.prefix(2) { ring.simulation.leave(voter) }
+    try ring.run(0.1)
+    try ring.simulation.mutate(voters[2]) { try $0.beginLeaving(now: $1) }
+    let isNeeded = ring.simulation.read(voters[2]) { engine, _ in engine.isNeededAsVoter }
+    if !isNeeded { ring.simulation.leave(voters[2]) }
+    try ring.run(1.5)
+    #expect(ring.holders == [others[1]])
+    #expect(isNeeded == isHolderDead)
+  }
+
   @Test(arguments: [0.3, 1]) func `a cluster finds a holder after a rollout that never waits`(
     pace: Double
   ) throws {

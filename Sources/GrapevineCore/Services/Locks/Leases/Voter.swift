@@ -19,6 +19,9 @@ struct Voter: Sendable {
 
   var askers: [MemberKey] { entries.filter { $0.memory != nil }.map(\.member) }
 
+  /// Returns the members that are on the list, or that an asker's copy of it may still have.
+  func recentAskers(now: Instant) -> [MemberKey] { entries.filter { now < $0.until }.map(\.member) }
+
   func longestMemory(now: Instant) -> TimeAmount {
     entries.reduce(.zero) {
       $1.memory == nil ? $0 : max($0, $1.memory ?? .zero, $1.until.since(now))

@@ -42,7 +42,16 @@ extension Voting {
       let rest = set.voters.filter { $0 != node.key && !records.hasEnded($0) }
       let able = rest.filter { staying.contains($0) && answering.contains($0) }
       return set.voters.contains(node.key) && !set.hasMajority(able)
-        && (able.isEmpty || !rest.allSatisfy(answering.contains))
+        && (able.isEmpty || !rest.allSatisfy(answering.contains) || remembersSilentMember(node))
+    }
+  }
+
+  /// Returns whether counting this node out would restart the wait for a silent member's lease.
+  private func remembersSilentMember(_ node: LocalNode) -> Bool {
+    voter.recentAskers(now: node.clock).contains { key in
+      let heardAt = node.members.slot(of: key).map(node.members.heardAt) ?? .zero
+      return key != node.key && !lease.hasEnded(key, node.members)
+        && node.clock.since(heardAt) > 2 * node.interval
     }
   }
 
