@@ -19,6 +19,13 @@ import Testing
     #expect(report.failureCount == 0 && report.requestCount > 600)
   }
 
+  @Test(.slow) func `both runs of a service are alike while no protection acts`() throws {
+    var service = OrdinaryService(plain: 1)
+    (service.largeLoadTime, service.lossPercent, service.hasRollout) = (.seconds(8), 1, true)
+    let (protected, control) = try ServiceTrial.compare(service)
+    #expect(protected == control)
+  }
+
   @Test(arguments: [false, true]) func `a bank loses no deposit`(hasFaults: Bool) throws {
     let report = try ServiceTrial(OrdinaryService(bank: 1, hasFaults: hasFaults)).run()
     #expect(report.requestCount > 2 * report.failureCount)

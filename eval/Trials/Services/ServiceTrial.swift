@@ -175,7 +175,11 @@ extension ServiceTrial: WorkerHost {
   var drain: Duration? { nil }
   var givesUpLoads: Bool { isProtected }
 
-  func randomStepTime() -> Duration { .microseconds(20 + random.below(500)) }
+  /// Depends only on the time, so that both runs of a service stay alike until a protection acts.
+  func randomStepTime() -> Duration {
+    var random = Xoshiro256(seed: service.seed ^ simulation.now.nanoseconds)
+    return .microseconds(20 + random.below(500))
+  }
 
   func startWork(under ticket: LockTicket, on worker: SimulatedWorker) {
     processes[worker.node].load(shard(of: ticket), under: ticket)
