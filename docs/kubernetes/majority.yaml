@@ -1,4 +1,6 @@
 # Like deployment.yaml, but for majority locks: Kubernetes never runs a fourth member.
+# A StatefulSet needs neither the strategy nor the tolerations, because it replaces a pod only after
+# that pod has ended.
 apiVersion: v1
 kind: Service
 metadata:
@@ -25,6 +27,7 @@ metadata:
   name: web
 spec:
   replicas: 3
+  # The default surge would add a fourth pod. To keep a surge of one, run four replicas and pass 5.
   strategy:
     rollingUpdate: { maxSurge: 0, maxUnavailable: 1 }
   selector: { matchLabels: { app: web } }
@@ -32,6 +35,8 @@ spec:
     metadata: { labels: { app: web } }
     spec:
       terminationGracePeriodSeconds: 30
+      # By default, Kubernetes replaces the pods of an unreachable or unready host after five minutes,
+      # although they may still run.
       tolerations:
         - { key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute }
         - { key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute }
