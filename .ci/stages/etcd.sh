@@ -5,6 +5,8 @@
 # Reads: library integrations integration-tests
 source .ci/lib/builds.sh
 
+hung_member='leaves a hung member'
+
 needs_namespaces
 needs etcd etcd-server
 needs etcdctl etcd-client
@@ -13,7 +15,9 @@ needs curl curl
 once build_integrations
 in_real_time
 
-tested_slowly "$integration_tests" --filter '^EtcdTests\.' --skip ChaosTests
+tested_slowly "$integration_tests" --filter '^EtcdTests\.' --skip "ChaosTests|$hung_member"
+# Two timeouts can use up most of its lease, so no other test's servers may start beside it.
+tested_slowly "$integration_tests" --filter "$hung_member"
 draw_fresh_seed
 SEED=$fresh patience=$((1800 + 30 * ${RUNS:-0})) \
   tested_slowly "$integration_tests" --filter '^EtcdTests\.ChaosTests'
