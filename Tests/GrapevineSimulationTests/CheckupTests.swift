@@ -59,6 +59,22 @@ import Testing
     #expect(try Set(findings(simulation)) == Set((1..<count).map { "tcp n\($0)" }))
   }
 
+  @Test(arguments: [true, false], [4, 5, 8])
+  func `one host without UDP and one without TCP each get their own cause`(
+    isInbound: Bool,
+    count: Int
+  ) throws {
+    let simulation = try formed(count)
+    for node in 0..<count {
+      for other in 0..<count where other != node {
+        var rule = LinkRule(dropsStreams: (isInbound ? other : node) == 3)
+        if other == 2 { rule.datagramSizeLimit = 0 }
+        simulation.setLink(from: node, to: other, rule)
+      }
+    }
+    #expect(try findings(simulation).sorted() == ["tcp n3", "udp n2"])
+  }
+
   private func suspicions(_ simulation: Simulation, at node: Int) -> [String] {
     simulation.engine(at: node).suspectedProblems.map { "\($0.kind) \($0.subject)" }
   }

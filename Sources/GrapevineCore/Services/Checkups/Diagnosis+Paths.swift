@@ -24,7 +24,7 @@ extension Diagnosis {
   private static var lossMinimum: Int { 10 }
 
   var pathFindings: [Finding] {
-    var links = links
+    var links = splittingFaults(of: links)
     guard links.contains(where: { !$0.faults.isEmpty }) else { return [] }
     // The stable sort keeps the more specific of two places of equal size first.
     let places =
@@ -68,6 +68,21 @@ extension Diagnosis {
         if hasSeveralHosts, hosts[source] == hosts[target], faults.isEmpty { return nil }
         return Link(source: source, target: target, path: path, faults: faults)
       }
+    }
+  }
+
+  /// Gives a dead path two faults, if one of its ends fails streams even where pings pass.
+  private func splittingFaults(of links: [Link]) -> [Link] {
+    func lackingStreams(_ end: (Link) -> Int) -> Set<Int> {
+      Set(links.filter { $0.path.ackCount > 0 }.map(end))
+        .subtracting(links.filter(\.path.carriesStreams).map(end))
+    }
+    let (sources, targets) = (lackingStreams(\.source), lackingStreams(\.target))
+    return links.map { link in
+      var link = link
+      let hasClosedEnd = sources.contains(link.source) || targets.contains(link.target)
+      if hasClosedEnd, link.faults == [.unreachable] { link.faults = [.udp, .tcp] }
+      return link
     }
   }
 
@@ -133,7 +148,7 @@ extension Diagnosis {
     let sent = links.reduce(0) { $0 + $1.path.pingCount }
     let lost = sent - links.reduce(0) { $0 + $1.path.ackCount }
     guard lost < sent else {
-      guard links.allSatisfy(\.path.carriesStreams) else {
+      guard links.allSatisfy({ $0.faults.contains(.udp) }) else {
         return [(.unreachable, "nothing gets through")]
       }
       return links.allSatisfy { entries[$0.source].report?.usesOnlyStreams == true }
