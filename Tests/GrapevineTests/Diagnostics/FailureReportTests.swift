@@ -33,6 +33,28 @@ import Testing
     }
   }
 
+  @Test func `Only a handler that its caller's timeout cancels is told so`() async throws {
+    try await withTestCluster(size: 1, configure: warnings.configure) { cluster in
+      let node = cluster.nodes[0]
+      let (slow, broken) = (ClusterQuestion<Int, Int>("slow"), ClusterQuestion<Int, Int>("broken"))
+      try node.answer(broken) { _, _ in throw JoinFailure.busy }
+      try node.answer(slow) { _, _ in
+        try await Task.sleep(for: .seconds(3_600))
+        return 0
+      }
+      func cure(_ topic: String) -> String? {
+        node.problems.first { $0.kind == .handler && $0.subject == topic }?.cure
+      }
+      _ = try? await node.ask(broken, 1, to: node.name, timeout: testTimeout)
+      // On a busy machine, a question can time out before its handler starts.
+      while cure("slow") == nil {
+        _ = try? await node.ask(slow, 1, to: node.name, timeout: .milliseconds(50))
+        try Task.checkCancellation()
+      }
+      #expect(cure("slow")?.contains("timeout") == true && cure("broken") == "mend the handler")
+    }
+  }
+
   @Test func `A server that can't load isn't ready, and fails no request`() async throws {
     let (who, isBroken) = (ClusterQuestion<Void, String>("who").sharded(into: 4), Locked(true))
     let configure: @Sendable (inout Node.Configuration) -> Void = {

@@ -35,15 +35,17 @@ final class FailureLog: Sendable {
   }
 
   /// Records a response if it reports a failure on this node.
-  func record(_ response: CallResponse, to call: IncomingCall) {
+  func record(_ response: CallResponse, to call: IncomingCall, hasTimedOut: Bool = false) {
     let topic = call.message.topic
     if let reason = response.errorText {
+      let fix = "its caller's timeout has cancelled it: raise that timeout, or speed up the handler"
       record(
         \.failedHandlers,
         as: .init(.handler, topic),
         .warning,
         "a handler failed",
-        ["topic": topic, "reason": reason]
+        hasTimedOut
+          ? ["topic": topic, "reason": reason, "fix": fix] : ["topic": topic, "reason": reason]
       )
     } else if response.isOverload {
       record(

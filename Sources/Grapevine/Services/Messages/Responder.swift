@@ -186,7 +186,10 @@ extension Responder {
       }
     }
     let (end, hasThrown) = (MonotonicClock.now(), response.errorText != nil)
-    if hasThrown, !sender.hub.isClosed { sender.hub.failures.record(response, to: job.call) }
+    if hasThrown, !sender.hub.isClosed {
+      let hasTimedOut = Task.isCancelled && end >= job.call.deadline
+      sender.hub.failures.record(response, to: job.call, hasTimedOut: hasTimedOut)
+    }
     if end < job.call.deadline { await sender.respond(response, to: job.call) }
     change(startsHandlers: true) { state, now in
       state.tasks[job.number] = nil
