@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// Tests that the broadcast that waits loses nothing at a slow receiver.
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(3))) struct SlowReceiverTests {
+@Suite(.alone, .serialized, .nodesStay, .timeLimit(.minutes(3))) struct SlowReceiverTests {
   private func flood(_ count: Int, on topic: String = "t", from node: Node) async throws {
     for number in 0..<count { try await node.broadcast(topic, "\(number)", timeout: endless) }
   }
