@@ -369,6 +369,20 @@ import Testing
     #expect(isNeeded == isHolderDead)
   }
 
+  @Test func `a member that has lost its lease doesn't delay the choice of new voters`() throws {
+    let ring = try SimulatedRing(count: 5)
+    let keys = (0..<5).map { ring.simulation.read($0) { engine, _ in engine.ownKey } }
+    let nodes = (0..<5).sorted { keys[$0] < keys[$1] }
+    let first = nodes[0]
+    ring.simulation.partitionOneWay(from: Array(nodes.dropFirst()), to: [first])
+    for _ in 0..<30 where ring.leaseTerm(at: first) != nil { try ring.run(0.1) }
+    #expect(ring.leaseTerm(at: first) == nil)
+    for node in nodes.suffix(3) { ring.simulation.crash(node, .process) }
+    ring.simulation.healAll()
+    try ring.claim(at: first, for: 5.5)
+    #expect(ring.holders == [first])
+  }
+
   @Test(arguments: [0.3, 1]) func `a cluster finds a holder after a rollout that never waits`(
     pace: Double
   ) throws {

@@ -11,6 +11,8 @@ extension Voting {
     fileprivate var probes: [MemberKey: (canVote: Bool, until: Instant)] = [:]
     /// Since when other voters would be better.
     fileprivate var wantedSince: Instant = .never
+    /// The number of intervals in which nobody has replaced a voter that has ended.
+    fileprivate var vacantRoundCount: Int = 0
 
     mutating func recordAnswer(from member: MemberKey, _ node: borrowing LocalNode) {
       probes[member]?.canVote = true
@@ -21,6 +23,8 @@ extension Voting {
   private static var changeLimit: Int { 3 }
   /// The intervals after which a node asks a member again whether it can vote.
   private static var probeLifetime: Int { 8 }
+  /// The intervals that each member gets to replace a voter that has ended.
+  private static var turnLength: Int { 2 }
 
   /// Returns whether a voter must get a lease to change the roster.
   func needsChange(_ node: LocalNode) -> Bool {
@@ -84,7 +88,7 @@ extension Voting {
       || !running.isEmpty && 2 * switched.count > set.voters.count
   }
 
-  /// Adds a better set of voters, if this node is the first of those with a lease.
+  /// Adds a better set of voters, if it is this node's turn.
   ///
   /// - Returns: The members to ask for their roster; their answers show that they can vote.
   mutating func reviewVoters(ringMembers: [MemberKey], _ node: inout LocalNode) -> [MemberKey] {
@@ -97,15 +101,18 @@ extension Voting {
     }
     // A ring's member that isn't listed may have another roster.
     var unknown = Array(ringMembers.filter { canVote($0) == nil }.prefix(Roster.voterLimit))
-    if !lease.listed.contains(where: { $0 < node.key && node.members.isLive($0) }) {
+    let hasRoom = roster.sets.count <= Self.changeLimit && roster.newest.number < .max
+    // A listed member may have lost its lease, and get none until the ended voters are replaced.
+    let isVacant = hasRoom && roster.newest.voters.contains(where: records.hasEnded)
+    change.vacantRoundCount = isVacant ? change.vacantRoundCount + 1 : 0
+    let turn = lease.listed.count { $0 < node.key && node.members.isLive($0) }
+    if turn == 0 || change.vacantRoundCount > turn * Self.turnLength {
       let best = chooseVoters(preferring: ringMembers, node) { canVote($0) != false }
       let able = chooseVoters(preferring: ringMembers, node) { canVote($0) == true }
       unknown += best.filter { canVote($0) == nil && !unknown.contains($0) }
       let isWanted = !able.isEmpty && able != roster.newest.voters
       change.wantedSince = isWanted ? min(change.wantedSince, node.clock) : .never
-      if isWanted, able == best || change.wantedSince < node.clock,
-        roster.sets.count <= Self.changeLimit, roster.newest.number < .max
-      {
+      if isWanted, hasRoom, able == best || change.wantedSince < node.clock {
         roster.sets.append(Roster.VoterSet(number: roster.newest.number + 1, voters: able))
         change.wantedSince = .never
         setRoster(roster, node)
