@@ -51,7 +51,9 @@ struct Callgrind: ~Copyable {
 
   private func start(_ benchmark: Benchmark, _ operations: Int) throws -> ChildProgram {
     let tool = [valgrind, "--tool=callgrind", "--callgrind-out-file=\(outputPath(operations))"]
-    let command = [program, "bench", "--only=\(benchmark.name)", "--operations=\(operations)"]
+    // With arguments of equal length, both processes have the same stack alignment.
+    let count = "\(operations)".rightAligned(to: 10, with: "0")
+    let command = [program, "bench", "--only=\(benchmark.name)", "--operations=\(count)"]
     // Use a minimal environment and a fixed hash seed, so that the counts are reproducible.
     let environment = ChildProgram.environment() + ["SWIFT_DETERMINISTIC_HASHING=1", Self.copying]
     return try ChildProgram(tool + command, environment: environment)
