@@ -108,23 +108,19 @@ import Testing
     async throws
   {
     let nodes = try await makeCluster("a", "b", "c")
-    let keyCount = 400
-    let writers = nodes[1...].map { node in
-      Task {
-        for index in 0..<keyCount {
+    var subscriptions: [(members: [Member], recorder: Recorder)] = []
+    for batch in 0..<20 {
+      for index in batch * 20..<(batch + 1) * 20 {
+        for node in nodes[1...] {
           try node.set("key-\(index)", "\(index)")
           if index % 3 == 0 { try node.delete("key-\(index / 2)") }
-          await Task.yield()
         }
       }
-    }
-    var subscriptions: [(members: [Member], recorder: Recorder)] = []
-    while subscriptions.count < 20 {
+      // The thread of "a" is still receiving these writes.
       let recorder = Recorder()
       subscriptions.append((nodes[0].watch(recorder).members, recorder))
       try await Task.sleep(for: .milliseconds(2))
     }
-    for writer in writers { try await writer.value }
     try await eventually("a holds what the others do", within: .seconds(40)) {
       nodes[1...].allSatisfy {
         nodes[0].stateVersion(ofMember: $0.id.name) == $0.localMember.version
