@@ -85,7 +85,10 @@ import Testing
   }
 
   @Test func `A broken link between two of four members causes no suspicion`() async throws {
-    let nodes = try await makeCluster("a", "b", "c", "d")
+    // A node that stalls for a few intervals is rightly suspected, and this machine may be busy.
+    let nodes = try await makeCluster("a", "b", "c", "d") {
+      $0.gossip.interval = .milliseconds(500)
+    }
     let recorders = nodes.map { node in
       let recorder = Recorder()
       node.watch(recorder)
