@@ -22,8 +22,6 @@ package final class Simulation {
   package var faultFreeNodes: Set<Int> = []
   /// Whether the run fails if a lock has two holders.
   package var checksLocks = true
-  /// How many times a lock was granted while another running node held it.
-  package var sharedGrantCount = 0
   /// The fault injection sites to enable in engines that start from now on.
   package var injectedFaultSites: [InjectedFaults.Site] = []
   /// Called with each event that an engine emits.

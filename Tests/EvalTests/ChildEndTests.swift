@@ -58,9 +58,7 @@ import Testing
     let program = try builtProgram("eval")
     // A test run in the background, or under nohup, ignores some of these signals.
     let child = try ChildProgram(
-      ["/usr/bin/env", "--default-signal", program] + [
-        "processes", "--nodes=5", "--interval=100ms", "--slow-interval=100ms",
-      ],
+      ["/usr/bin/env", "--default-signal", program] + ["exits", "--nodes=3"],
       environment: libraries + ChildProgram.inherited(["PATH"]) + ["TMPDIR=\(inside.path)"]
     )
     let number = child.pid

@@ -31,7 +31,7 @@ import Testing
     #expect(try options("partition", "--victims=1").victims == 1)
     #expect(try options("partition", "--length=24h").length == .seconds(86_400))
     #expect(try options("partition", "--shape=60/4").shape == .sides([60, 4]))
-    #expect(try options("churn", "--expiry=5s").expiry == .seconds(5))
+    #expect(try options("detect", "--expiry=5s").expiry == .seconds(5))
     #expect(try options("load", "--rate=100").rate == 100)
     #expect(try options("idle", "--one-way-cuts=16").oneWayCuts == 16)
     #expect(try options("--push=off").push == .off)
@@ -39,8 +39,8 @@ import Testing
   }
 
   @Test func `shared options have a separate default in each scenario`() throws {
-    #expect(try options("churn").duration == .seconds(600))
-    #expect(try options("churn", "--network=loopback").duration == .seconds(60))
+    #expect(try options("idle").duration == .seconds(30))
+    #expect(try options("idle", "--network=loopback").duration == .seconds(10))
     #expect(try options("sync").keyCount == 10_000)
     #expect(try options("idle", "--duration=24h").duration == .seconds(86_400))
   }
@@ -82,9 +82,7 @@ import Testing
       let lines = Evaluation.heading(options)
       #expect(lines.allSatisfy { $0.count <= 80 })
       let hasSeed = lines.contains { $0.hasSuffix("seed 18446744073709551615") }
-      #expect(
-        hasSeed == ![.bench, .handover, .ring, .exits, .peers, .reads, .calls].contains(scenario)
-      )
+      #expect(hasSeed == ![.bench, .ring, .exits, .peers, .reads, .calls].contains(scenario))
     }
     #expect(Evaluation.heading(Options(scenario: .propagate)).count == 2)
     #expect(TextLayout.listed(["one two", "three", "four"], 15) == ["one two, three,", "four"])

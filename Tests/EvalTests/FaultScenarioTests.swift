@@ -143,18 +143,8 @@ import Testing
     #expect(outcome.failures.contains { $0.contains("did not") })
   }
 
-  @Test(.slow) func `under churn, every write reaches the live nodes`() throws {
-    var options = options(.churn)
-    options.givenDuration = .seconds(60)
-    let outcome = try measure(options)
-    #expect(outcome.failures.isEmpty)
-    let writes = try #require(outcome.json["writes"])
-    #expect(writes >= 100)
-    #expect(try #require(median(outcome, "lag_ms")) > 0)
-  }
-
   @Test(.slow) func `every fault scenario gives the same results for the same seed`() throws {
-    for scenario in [Scenario.detect, .partition, .churn] {
+    for scenario in [Scenario.detect, .partition] {
       var options = options(scenario)
       options.givenDuration = .seconds(10)
       options.rate = 100
@@ -183,22 +173,8 @@ import Testing
     #expect(try time > 5 * #require(median(pushed, "propagation_ms")))
   }
 
-  @Test func `a write stays pending until the live nodes have it or its writer stops`() {
-    var lag = WriteLag()
-    let cluster = SimulatedCluster(options(.churn), seed: 1)
-    for name in ["a", "b", "c"] { _ = cluster.start(name) }
-    lag.add(by: 0, of: cluster, at: cluster.now, for: [0, 1, 2])
-    #expect(lag.pendingCount == 1)
-    lag.remove(2)
-    #expect(lag.pendingCount == 1)
-    lag.poll(1, of: cluster)
-    #expect(lag.pendingCount == 1 && lag.lags.isEmpty)
-    lag.remove(0)
-    #expect(lag.pendingCount == 0 && lag.abandonedCount == 1 && lag.lags.isEmpty)
-  }
-
   @Test func `a down report is a false positive unless that instance has already stopped`() {
-    let cluster = SimulatedCluster(options(.churn), seed: 1)
+    let cluster = SimulatedCluster(options(.detect), seed: 1)
     let node = cluster.start("a")
     var deaths = StopTimes()
     let member = cluster.id(of: node)

@@ -79,14 +79,6 @@ import Testing
           "peak_packets_per_s", "idle_packets_per_s", "peak_over_idle",
         ]
       ),
-      (
-        .churn,
-        [
-          "false_down", "lag_ms", "ghosts", "writes", "writes_not_held", "agreement_ms",
-          "nodes_start", "nodes_restart", "nodes_silence", "nodes_close", "nodes_leave",
-          "peak_packets_per_s", "idle_packets_per_s", "peak_over_idle",
-        ]
-      ),
     ]
   )
   func `each scenario converges and reports exactly the expected fields`(

@@ -22,8 +22,8 @@ import Testing
   }
 
   @Test func `the replay command keeps the scenario`() throws {
-    let command = try options("locks", "--runs=9").command(repeating: 3)
-    #expect(command == "swift run -c release eval locks --runs 1 --seed 3")
+    let command = try options("simulate-locks", "--runs=9").command(repeating: 3)
+    #expect(command == "swift run -c release eval simulate-locks --runs 1 --seed 3")
   }
 
   @Test(arguments: ["--nodes=5", "--loss=0.1", "--duration=5s"])

@@ -40,10 +40,6 @@ import Testing
 
   // MARK: Arguments
 
-  @Test func `the locks scenario reports the maximum node count of its trials`() {
-    #expect(Options(scenario: .locks).nodes == LockGrantTrial.nodeLimit)
-  }
-
   @Test func `a seed is a decimal number, a hexadecimal number or a full commit hash`() throws {
     #expect(try options().seed == 0)
     #expect(try options("--seed=17").seed == 17)

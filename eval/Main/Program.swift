@@ -43,7 +43,7 @@ enum Program {
     }
     // Don't start the signal thread with `--operations`, because a process that runs under
     // callgrind must stay single-threaded.
-    if [.processes, .exits, .peers, .report, .bench, .calls].contains(options.scenario),
+    if [.exits, .peers, .report, .bench, .calls].contains(options.scenario),
       options.operations == nil
     {
       try TemporaryFolder.removeAllOnSignal()
@@ -56,8 +56,6 @@ enum Program {
     switch measurement.options.scenario {
     case .shard: try Shard.run(measurement)
     case .leases: try Leases.run(measurement)
-    case .locks: try LockGrants.run(measurement)
-    case .handover: try HandOver.run(measurement)
     case .reads: try Reads.run(measurement)
     case .ring: try RingLoad.run(measurement)
     case .messages where measurement.options.comparesWithTCP: try SendSpeed.run(measurement)
@@ -72,7 +70,6 @@ enum Program {
     case .surveyServices: try ServiceSurvey.run(measurement)
     case .zones: try Zones.run(measurement)
     case .bench: try Bench.run(measurement)
-    case .processes: try Processes.run(measurement)
     case .exits: try Exits.run(measurement)
     case .peers: try Peers.run(measurement)
     case .report: try Report.run(measurement)

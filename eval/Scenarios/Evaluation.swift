@@ -50,14 +50,12 @@ package enum Evaluation {
     case .idle: try Idle(measurement).run()
     case .sync: try Sync(measurement).run()
     case .partition: try Heal(measurement).run()
-    case .churn: try Churn(measurement).run()
     case .load: try Load(measurement).run()
     case .compare: try Compare.run(measurement)
     case .scale: try ScaleSweep(measurement).run()
     case .messages: throw CommandError("messages needs real nodes")
-    case .simulate, .locks, .handover, .shard, .bench, .processes, .report, .simulateMessages,
-      .simulateLocks, .ring, .exits, .peers, .survey, .surveyServices, .zones, .reads, .leases,
-      .calls, .simulateMaps:
+    case .simulate, .shard, .bench, .report, .simulateMessages, .simulateLocks, .ring, .exits,
+      .peers, .survey, .surveyServices, .zones, .reads, .leases, .calls, .simulateMaps:
       throw CommandError("\(measurement.options.scenario.rawValue) has no cluster")
     }
   }

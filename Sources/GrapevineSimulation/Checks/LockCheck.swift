@@ -21,7 +21,6 @@ package final class LockCheck: Check {
   package func didEmit(_ event: EngineEvent, by node: Int) {
     guard case .lockGranted(let id, let epoch) = event else { return }
     let otherHolders = simulation.holders(of: id).filter { $0 != node }
-    if !otherHolders.isEmpty { simulation.sharedGrantCount += 1 }
     let last = epochs[id] ?? 0
     epochs[id] = max(last, epoch)
     guard simulation.checksLocks else { return }

@@ -25,8 +25,8 @@ internal import GrapevineCommandLine
       }
     }
 
-    /// Listens on `port` of 127.0.0.1, with `ca.pem`, `node.pem` and `node.key` from `folder`.
-    init(port: UInt16, certificates folder: String) throws {
+    /// Listens on a free port of 127.0.0.1, with `ca.pem`, `node.pem` and `node.key` from `folder`.
+    init(certificates folder: String) throws {
       let chain = [TLSConfig.CertificateSource.file(path: "\(folder)/node.pem", format: .pem)]
       let key = TLSConfig.PrivateKeySource.file(path: "\(folder)/node.key", format: .pem)
       let roots = [TLSConfig.CertificateSource.file(path: "\(folder)/ca.pem", format: .pem)]
@@ -37,7 +37,7 @@ internal import GrapevineCommandLine
         }
       )
       let transport = HTTP2ServerTransport.Posix(
-        address: .ipv4(host: "127.0.0.1", port: Int(port)),
+        address: .ipv4(host: "127.0.0.1", port: 0),
         transportSecurity: .mTLS(certificateChain: chain, privateKey: key) {
           $0.trustRoots = .certificates(roots)
         }
@@ -47,7 +47,7 @@ internal import GrapevineCommandLine
       Task(executorPreference: (dialer as? GRPCDialer)?.executor) { [server] in
         try await server.serve()
       }
-      self.port = try Self.port(of: transport)
+      port = try Self.port(of: transport)
     }
 
     // Cancelling a server while it accepts a connection makes swift-nio trap.
@@ -77,7 +77,7 @@ internal import GrapevineCommandLine
     let port: UInt16
     let dialer: any StreamDialer
 
-    init(port: UInt16, certificates folder: String) throws {
+    init(certificates folder: String) throws {
       throw UsageError("--grpc needs a build with the trait: swift run --traits GRPC eval …")
     }
 

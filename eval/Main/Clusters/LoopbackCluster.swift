@@ -76,18 +76,10 @@ extension LoopbackCluster {
     return slots.count - 1
   }
 
-  func restart(_ node: Int, atSameAddress: Bool) throws {
-    precondition(!slots[node].isRunning, "node \(node) runs")
-    stop(node)
-    // Fall back to a new port if another socket has taken the old port in the meantime.
-    let same = atSameAddress ? try? makeSlot(name(of: node), node, slots[node].address.port) : nil
-    slots[node] = try same ?? makeSlot(name(of: node), node)
-  }
-
-  private func makeSlot(_ name: String, _ index: Int, _ port: UInt16 = 0) throws -> Slot {
+  private func makeSlot(_ name: String, _ index: Int) throws -> Slot {
     var configuration = Node.Configuration()
-    let host = try options.grpcFolder.map { try GRPCHost(port: port, certificates: $0) }
-    configuration.bind = "127.0.0.1:\(host?.port ?? port)"
+    let host = try options.grpcFolder.map { try GRPCHost(certificates: $0) }
+    configuration.bind = "127.0.0.1:\(host?.port ?? 0)"
     configuration.dialer = host?.dialer
     configuration.name = name
     configuration.gossip = GossipConfiguration(options)

@@ -108,11 +108,6 @@ extension SimulatedCluster {
     simulation.crash(node, kind == .silence ? .host : .process)
   }
 
-  func restart(_ node: Int, atSameAddress: Bool) {
-    let endpoint = atSameAddress ? nil : simulation.freshEndpoint()
-    simulation.restart(node, generation: id(of: node).generation + 1, at: endpoint)
-  }
-
   func split(_ sides: [[Int]]) {
     for (index, side) in sides.enumerated() {
       for other in sides[(index + 1)...] { simulation.partition(side, from: other) }

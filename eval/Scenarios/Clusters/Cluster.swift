@@ -12,8 +12,6 @@ package protocol Cluster: AnyObject {
   ///
   /// A node that was killed with `.silence` can still be killed with `.close` later.
   func kill(_ node: Int, _ kind: KillMode)
-  /// Starts a new instance of a killed node, without joining it to the cluster.
-  func restart(_ node: Int, atSameAddress: Bool) throws
   /// Makes all `nodes` join through `member` simultaneously, and returns without waiting.
   func join(_ nodes: [Int], through member: Int)
   /// Makes a node leave, and returns without waiting for the other nodes to notice.

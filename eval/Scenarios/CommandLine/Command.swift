@@ -153,7 +153,6 @@ extension Options {
   /// A description of the scenario's limit on `--nodes` if the value violates it, or else nil.
   private var violatedNodeLimit: String? {
     switch scenario {
-    case .processes where nodes < Options.processCount + 2: "at least \(Options.processCount + 2)"
     case .survey where !(3...1_000 ~= nodes), .leases where !(3...1_000 ~= nodes):
       "at least 3 and at most 1000"
     case .zones where nodes < 2 * zoneCount || nodes > 4_000:

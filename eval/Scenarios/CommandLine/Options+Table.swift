@@ -54,9 +54,7 @@ extension Options {
         }
       ),
     Row("--interval TIME", "The gossip interval of all nodes.")
-      .duration(\.interval, "10ms..60min", "500ms or 2s").only(
-        for: Scenario.configurable + [.processes]
-      ),
+      .duration(\.interval, "10ms..60min", "500ms or 2s").only(for: Scenario.configurable),
     Row(
       "--loss SHARE",
       "The fraction of packets to drop at random. In the simulator, streams lose packets, too, and "
@@ -122,11 +120,7 @@ extension Options {
         let times = Network.allCases.map { options.defaultDuration(on: $0).text }
         return times[0] == times[1] ? times[0] : "\(times[0]) simulated, \(times[1]) loopback"
       }
-      .only(for: [
-        .idle, .churn, .load, .simulate, .processes, .compare, .messages, .peers,
-      ]),
-    Row("--slow-interval TIME", "The gossip interval of the second measurement.")
-      .duration(\.slowInterval, "10ms..60min", "10s").only(for: [.processes]),
+      .only(for: [.idle, .load, .simulate, .compare, .messages, .peers]),
     Row("--member-of ADDRESS", "Runs as one process of exits, which starts it.")
       .accepts("the address of another process", default: "none") { $0.exitSeed = try $1.text() }
       .only(for: [.exits]),
@@ -208,7 +202,7 @@ extension Options {
       ),
     Row("--expiry TIME", "How long nodes list a member that left or is down.")
       .duration(\.expiry, "100ms..24h", "60s").describingDefault { _ in "60s" }
-      .only(for: [.detect, .partition, .churn]),
+      .only(for: [.detect, .partition]),
   ]
 
   private static let messageOptions = [

@@ -10,7 +10,6 @@ package struct Options: Sendable, Equatable {
   package var givenDuration: Duration?
   package var givenSeed: UInt64?
   package var interval: Duration = .milliseconds(500)
-  package var slowInterval: Duration = .seconds(10)
   package var loss = 0.0
   package var latency: ClosedRange<Duration> = .milliseconds(1) ... .milliseconds(1)
   /// The number of zones that the nodes belong to in turn; 0 for none.
@@ -71,9 +70,7 @@ package struct Options: Sendable, Equatable {
 
   package init(scenario: Scenario) {
     self.scenario = scenario
-    let isReal = [.processes, .exits, .peers, .handover, .ring, .messages, .reads, .calls].contains(
-      scenario
-    )
+    let isReal = [.exits, .peers, .ring, .messages, .reads, .calls].contains(scenario)
     network = isReal ? .loopback : .simulated
     let hasWorkload = Scenario.withWorkload.contains(scenario)
     keyCount =
@@ -118,18 +115,14 @@ package struct Options: Sendable, Equatable {
     network == .simulated && ![.shard, .bench, .report].contains(scenario)
   }
 
-  /// The number of nodes that the `processes` scenario runs in separate processes.
-  package static let processCount = 3
-
   /// Half of the state size that a node accepts from other members by default, in bytes.
   static let stateSizeLimit: Int = 1 << 29
 
   func defaultDuration(on network: Network) -> Duration {
     switch (scenario, network) {
-    case (.processes, _), (.messages, _), (.load, _): .seconds(10)
+    case (.messages, _), (.load, _): .seconds(10)
     case (.peers, _): .seconds(15)
-    case (.simulate, _), (.locks, _), (.churn, .loopback): .seconds(60)
-    case (.churn, .simulated): .seconds(600)
+    case (.simulate, _): .seconds(60)
     case (_, .simulated): .seconds(30)
     case (_, .loopback): .seconds(10)
     }

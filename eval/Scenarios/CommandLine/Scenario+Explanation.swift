@@ -52,12 +52,6 @@ extension Scenario {
     reported as down by its own side. On loopback, streams that are open when the partition \
     begins are not cut.
     """,
-    .churn: """
-    Every four intervals a node joins, dies (silently or with its sockets closed), leaves, or \
-    restarts under its name. A random node writes in each interval. The lag is the time until a \
-    write has reached all nodes that were members at the time and are still live. A ghost is a \
-    member that is gone, but still listed by a node 10 intervals after it should have expired.
-    """,
     .load: """
     Random nodes overwrite their keys in turn for --duration; the writes are spread evenly in \
     time. Traffic is what the nodes send meanwhile, even if a link drops it. A packet counts with \
@@ -84,14 +78,6 @@ extension Scenario {
     share of keys that change owner, exact for a ring and counted among the keys otherwise; \
     ideal is the share of that one node. A run fails if keys move between two nodes that stay. \
     Times are medians on this machine. Replacing sets all nodes anew, sorted by name or not.
-    """,
-    .locks: """
-    Runs the production engine in a simulator. The seed determines the number of keys, the \
-    network and the faults. Each run has three parts with 2 to 8 nodes that pause, crash and \
-    restart: nodes lock their own keys; all nodes compete for all keys; nodes lock the keys that \
-    they own, with network partitions. A run fails if two nodes hold a lock at the same moment \
-    without a partition, if a lock doesn't have exactly one holder within 12 s after the faults \
-    end, or if an epoch doesn't grow.
     """,
     .messages: """
     One node broadcasts, on loopback only; simulate-messages uses the simulator. The result is the \
@@ -177,12 +163,6 @@ extension Scenario {
     keys, while a thread keeps reading one key of each. A wait counts only as far as the process \
     has used a processor meanwhile. The table has the median of each run's longest wait.
     """,
-    .handover: """
-    Runs real nodes for about 25 s. One takes new locks while others join, leave, crash or \
-    restart. Workers share keys evenly while they are added, replaced or crash. A gap is the time \
-    from the end of one worker's work on a key to the start of the next one's. A run fails if two \
-    workers serve a key at once, or if a key has no holder in the end.
-    """,
     .bench: """
     Repeats each operation on data made in advance. Callgrind counts the instructions: it runs \
     this program twice, once with more operations, and the difference counts. Allocations and \
@@ -197,19 +177,6 @@ extension Scenario {
     engine.round, node.set, node.members-1000, sockets.volley-27, sockets.volley-1400, \
     view.look-up, view.update, read.key, read.members, read.peers, read.view, read.owners, \
     read.after-write, slice.repack-100000, slice.expire-100000.
-    """,
-    .processes: """
-    Runs a cluster on 127.0.0.1 in which \(Options.processCount) nodes are separate processes \
-    and all others share this one. The processes run grapevine node, so build that program to the \
-    same folder first. While the cluster is idle, for --duration or 6 intervals, whichever is \
-    longer, it reads the memory of the processes and counts what the \
-    other nodes send, with 28 bytes of IP and UDP headers per packet. Then it stops one process, \
-    so that it is silent as a dead host is, and takes the time until all nodes report it as down. \
-    It does all this at --interval and again at --slow-interval, beside what ckit claims for 151 \
-    nodes. A run fails if a process's share of memory is 20 MB, if a live member is reported as \
-    down, or if a node doesn't report the stopped one within 56 s. At a slow interval of 10s it \
-    also fails if a node sends more than 50 bytes/s, or if crashes are found much sooner than \
-    ckit's 45 s, since the comparison would be unfair.
     """,
     .exits: """
     Runs each node in a process of its own, on 127.0.0.1; all stand for one election. Each run \

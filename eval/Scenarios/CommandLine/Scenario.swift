@@ -1,7 +1,7 @@
 /// The scenarios that `eval` can run, with their summaries and defaults.
 package enum Scenario: String, Sendable, CaseIterable {
-  case propagate, discover, bootstrap, detect, idle, sync, partition, churn, load
-  case simulate, shard, locks, handover, ring, bench, processes, compare, report, scale, messages
+  case propagate, discover, bootstrap, detect, idle, sync, partition, load
+  case simulate, shard, ring, bench, compare, report, scale, messages
   case exits, peers, survey, zones, reads, leases, calls
   case simulateMessages = "simulate-messages"
   case simulateMaps = "simulate-maps"
@@ -35,20 +35,16 @@ package enum Scenario: String, Sendable, CaseIterable {
     case .idle: ("traffic, processor time and memory of an idle cluster", 64, nil)
     case .sync: ("time until a new node, or a whole cluster, has many keys", 2, 10)
     case .partition: ("time until all nodes agree after a network partition heals", 64, 3)
-    case .churn: ("writes while nodes join, crash, leave and restart", 64, nil)
     case .load: ("traffic and staleness while many nodes write", 64, nil)
     case .survey: ("random clusters, held against the promise on delay", 256, 200)
     case .zones: ("delays and traffic with and without zones, and the loss of one", 64, nil)
     case .simulate: ("random clusters with random faults, and all invariants checked", 64, nil)
     case .shard: ("placement algorithms: balance, moved keys, speed", 100, nil)
-    case .locks: ("locks under crashes, restarts and partitions", 8, 100)
     case .leases: ("idle traffic and failover of a small and a large lock ring", 256, nil)
-    case .handover: ("waits for locks, and gaps between holders, as members change", 8, nil)
     case .ring: ("time, traffic and memory of a lock ring with many keys", 20, nil)
     case .reads: ("the cost of reads, and their longest wait during large work", 1_000, 3)
     case .calls: ("the time of each call, beside the least that its work takes", 3, nil)
     case .bench: ("microbenchmarks: instructions, allocations and time", 2, nil)
-    case .processes: ("nodes in separate processes: memory, traffic and a crash", 151, nil)
     case .exits: ("time until all know of a killed process, beside Erlang", 12, 5)
     case .peers: ("Grapevine beside memberlist, Erlang and Redis", 64, 3)
     case .compare: ("configurations side by side: updates, idle traffic, crashes", 64, 30)
@@ -63,11 +59,11 @@ package enum Scenario: String, Sendable, CaseIterable {
   }
 
   /// The scenarios that accept neither `--nodes` nor `--seed`.
-  static let fixed = [Scenario.bench, .handover, .calls]
+  static let fixed = [Scenario.bench, .calls]
 
   /// The scenarios that derive the number of nodes from the random seed.
   static let seededTrials = [
-    Scenario.locks, .simulateMessages, .simulateMaps, .simulateLocks, .surveyServices,
+    Scenario.simulateMessages, .simulateMaps, .simulateLocks, .surveyServices,
   ]
 
   /// The scenarios that accept `--writers`, and run a ``Workload``.
@@ -85,7 +81,7 @@ package enum Scenario: String, Sendable, CaseIterable {
   /// The scenarios whose cluster is configured by the options, rather than fixed or generated from
   /// a seed.
   static let configurable = allCases.filter {
-    !(fixed + seededTrials + [.simulate, .shard, .ring, .processes, .exits, .peers, .report])
+    !(fixed + seededTrials + [.simulate, .shard, .ring, .exits, .peers, .report])
       .contains($0) && ![.survey, .zones, .reads, .leases].contains($0)
   }
 }

@@ -31,12 +31,9 @@ extension Evaluation {
     case .exits: return ["\(options.nodes) processes", "loopback", interval, extent]
     case .peers: return ["\(options.nodes) processes", "loopback", extent, "times are medians"]
     case .leases: return [nodes, "simulated", seed]
-    case .handover: return ["loopback", interval]
     case .reads: return [nodes, "\(options.keyCount) keys", "loopback"]
     case .ring: return [nodes, "\(options.keyCount) keys", "loopback", interval]
     case .report: return ["up to \(nodes)", "simulated", "and real sockets", extent, seed]
-    case .locks:
-      return ["2 to \(nodes)", "simulated", "\(duration) each", "loss up to 20 %", extent, seed]
     case .simulateMessages: return ["2 to \(nodes)", "simulated", "loss up to 25 %", extent, seed]
     case .simulateMaps: return ["2 to \(nodes)", "simulated", "loss up to 20 %", extent, seed]
     case .calls: return [nodes, "loopback", "times are medians"]
@@ -51,10 +48,6 @@ extension Evaluation {
       if options.weights.count > 5 { list += ", …" }
       let weights = options.weights.count == 1 ? "weight \(list)" : "weights \(list) in turn"
       return [nodes, "\(options.keyCount) keys", weights, seed]
-    case .processes:
-      let separate = "\(Options.processCount) of them in separate processes"
-      let intervals = "\(interval) and \(options.slowInterval.text)"
-      return [nodes, separate, "loopback", intervals, extent, seed]
     default:
       let loops = options.loops == 1 ? "1 loop" : "\(options.loops) loops"
       let networkDetail =
