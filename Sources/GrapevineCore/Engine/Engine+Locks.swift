@@ -3,7 +3,7 @@ extension Engine {
   /// Starts acquiring a lock on the terms of its ring; `lockGranted` follows.
   ///
   /// Does nothing if this node already holds or is acquiring the lock, or has left the ring.
-  package mutating func claimLock(_ id: LockID, in ring: RingID? = nil, now: Instant) {
+  package mutating func claimLock(_ id: LockID, in ring: RingID, now: Instant) {
     tick(now)
     if node.phase == .active { locks.claim(id, in: ring, &node) }
   }

@@ -60,7 +60,10 @@ extension Cluster {
     drive(index) { subject, now in
       subject.input { engine in
         if choice & 4 == 0 {
-          engine.claimLock(id, now: now)
+          let scope = LockScope(prefix: "fuzz")
+          let announcement = RingAnnouncement(.init(rules: 0, isReady: true), locks: [])
+          try? engine.joinRing(scope, announcing: announcement.encoded(sizeLimit: 100), now: now)
+          engine.claimLock(id, in: scope.id, now: now)
         } else {
           engine.releaseLock(id, now: now)
         }

@@ -20,8 +20,7 @@ struct BrokenLinkTests {
     var pump = Pump()
     for index in 0..<count { _ = pump.add("node-\(index)") }
     for index in 1..<count { _ = pump.join(index, to: 0) }
-    // The first node gets a lease.
-    pump.engines[0].claimLock(LockID(rawValue: 1), now: pump.now)
+    for index in 0..<count { pump.engines[index].joinTestRing(now: pump.now) }
     pump.run(for: .seconds(8))
     pump.forget()
     return pump
@@ -55,7 +54,7 @@ struct BrokenLinkTests {
 
   /// Claims the lock, and returns how long it takes to acquire.
   private static func timeToLock(_ engine: Int, in pump: inout Pump) -> Duration? {
-    pump.engines[engine].claimLock(lock, now: pump.now)
+    pump.engines[engine].claimInTestRing(lock, now: pump.now)
     return time(in: &pump) { $0.engines[engine].lockEpoch(of: lock) != nil }
   }
 
@@ -121,7 +120,7 @@ struct BrokenLinkTests {
     var pump = Self.cluster(3)
     _ = try #require(Self.timeToLock(0, in: &pump))
     Self.cut(&pump, Self.pair(0, 2))
-    pump.engines[2].claimLock(Self.lock, now: pump.now)
+    pump.engines[2].claimInTestRing(Self.lock, now: pump.now)
     pump.run(for: .seconds(20))
     #expect(pump.engines[0].lockEpoch(of: Self.lock) != nil)
     #expect(pump.engines[2].lockEpoch(of: Self.lock) == nil)
@@ -136,7 +135,7 @@ struct BrokenLinkTests {
       let last = pump.engines.count - 1
       Self.cut(&pump, Self.pair(0, last), streams: streams)
       var holders: Set<Int> = []
-      for index in [0, last] { pump.engines[index].claimLock(Self.lock, now: pump.now) }
+      for index in [0, last] { pump.engines[index].claimInTestRing(Self.lock, now: pump.now) }
       for _ in 0..<6_000 where holders.count < 2 {
         pump.run(for: .milliseconds(1))
         let held = [0, last].filter { pump.engines[$0].lockEpoch(of: Self.lock) != nil }
@@ -165,7 +164,7 @@ struct BrokenLinkTests {
       #expect(topics.count { $0 == topic } == 5 * 5)
     }
     #expect(!topics.contains(Inquiry.relayTopic))
-    #expect(pump.engines.allSatisfy { $0.metrics.requestsOut == 0 || $0.localID.name == "node-0" })
+    #expect(pump.packets(.request).allSatisfy { $0.from == 0 || $0.bytes[20] == Inquiry.voteTopic })
   }
 
   @Test func `if a relay drops the request, the next relay is tried`() throws {

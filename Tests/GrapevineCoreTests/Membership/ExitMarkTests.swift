@@ -1,4 +1,5 @@
 import GrapevineCore
+import TestSupport
 import Testing
 
 /// Tests how a node handles exit marks, which claim that a member's process has ended.
@@ -50,7 +51,7 @@ struct ExitMarkTests {
   func `checked marks don't bring down a running member if there is a doubt`(doubt: Doubt) {
     var stage = Self.stage()
     if doubt == .usesLocks {
-      stage.engine.claimLock(LockID(prefix: "test", key: "key"), now: stage.now)
+      stage.engine.claimInTestRing(LockID(prefix: "test", key: "key"), now: stage.now)
     }
     stage.run(for: .milliseconds(10))
     stage.pushExit(of: 0, by: 1, isChecked: true)

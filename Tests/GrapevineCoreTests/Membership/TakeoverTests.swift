@@ -11,7 +11,7 @@ import Testing
     let holder = pump.add("name", generation: 5)
     for index in 1...3 { _ = pump.join(index, to: 0) }
     pump.run(for: .seconds(5))
-    pump.engines[holder].claimLock(Self.lock, now: pump.now)
+    pump.engines[holder].claimInTestRing(Self.lock, now: pump.now)
     pump.run(for: .seconds(1))
     return (pump, holder)
   }
@@ -234,7 +234,8 @@ import Testing
     let next = pump.add("name", generation: generation)
     let (outcome, time) = join(&pump, next, to: 0)
     #expect(outcome == .joined(MemberID(name: "a", generation: 1)))
-    #expect(time <= (isRefused ? .milliseconds(100) : .milliseconds(2_100)), "\(time)")
+    // The check of the name takes 2 s, and a retry waits for up to 200 ms.
+    #expect(time <= (isRefused ? .milliseconds(100) : .milliseconds(2_220)), "\(time)")
     pump.run(for: .seconds(2))
     let id = pump.engines[next].localID
     #expect(id.generation == max(generation, 6))

@@ -1,27 +1,31 @@
 import GrapevineCore
 import Testing
 
-/// Tests lock requests in batches, to a member that can't vote.
+/// Tests lock requests in batches, to the other member of a ring of two.
 struct LockBatchSupportTests {
+  private let scope: LockScope = LockScope(prefix: "ring")
   private let locks = (1...200).map { LockID(rawValue: $0) }
 
-  private func makeStage() -> Stage {
+  private func makeStage() throws -> Stage {
     var configuration = Stage.wide
     configuration.lockGrace = .milliseconds(1)
-    return Stage(1, configuration)
+    var stage = Stage(1, configuration)
+    try stage.engine.joinRing(scope, RingTerms(majorityOf: 2), announcing: [], now: stage.now)
+    try stage.agree(for: .seconds(5))
+    return stage
   }
 
   @Test func `a member gets many lock requests in a few packets`() throws {
-    var stage = makeStage()
-    for lock in locks { stage.engine.claimLock(lock, now: stage.now) }
+    var stage = try makeStage()
+    for lock in locks { stage.engine.claimLock(lock, in: scope.id, now: stage.now) }
     let requests = try stage.agree(for: .seconds(2))
     #expect(locks.allSatisfy { stage.engine.lockEpoch(of: $0) != nil })
     #expect(requests.count { if case .locks = $0 { true } else { false } } == 4)
   }
 
   @Test func `a member whose batches go unanswered gets single requests`() throws {
-    var stage = makeStage()
-    for lock in locks { stage.engine.claimLock(lock, now: stage.now) }
+    var stage = try makeStage()
+    for lock in locks { stage.engine.claimLock(lock, in: scope.id, now: stage.now) }
     try stage.agree(for: .seconds(2), losesBatches: true)
     #expect(locks.allSatisfy { stage.engine.lockEpoch(of: $0) != nil })
   }
@@ -67,7 +71,7 @@ extension Stage {
         var body: [UInt8] = []
         switch request {
         case .lease(let lease):
-          Inquiry.write(.lease(LeaseReply(ring: lease.ring, askers: nil)), sequence, to: &body)
+          Inquiry.write(.lease(LeaseReply(ring: lease.ring, askers: [])), sequence, to: &body)
         case .version: Inquiry.write(.version(0), sequence, to: &body)
         case .locks(let batch) where !losesBatches || batch.items.count == 1:
           let replies = LockBatch(pauseLimit: 1_000, items: batch.items.map(answer))

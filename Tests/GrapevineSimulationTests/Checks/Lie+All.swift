@@ -1,6 +1,7 @@
 import GrapevineCore
 import GrapevineSimulation
 import GrapevineTrials
+import TestSupport
 import Testing
 
 extension Lie {
@@ -220,7 +221,7 @@ extension Lie {
     },
     Lie(LockCheck.self, "a second node takes a lock that is held") { simulation in
       let id = LockID(prefix: "ring", key: "key")
-      simulation.mutate(0) { engine, now in engine.claimLock(id, now: now) }
+      simulation.mutate(0) { engine, now in engine.claimInTestRing(id, now: now) }
       try simulation.run(for: .seconds(5))
       precondition(simulation.holders(of: id) == [0], "nobody holds it")
       simulation.pretend(.lockGranted(id, epoch: .max), at: 1)

@@ -148,7 +148,7 @@ extension Simulation {
 
   fileprivate func claim(_ id: LockID, at node: Int, for time: Duration = .milliseconds(100)) throws
   {
-    mutate(node) { engine, now in engine.claimLock(id, now: now) }
+    mutate(node) { engine, now in engine.claimInTestRing(id, now: now) }
     try run(for: time)
   }
 

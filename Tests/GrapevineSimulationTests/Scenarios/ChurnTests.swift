@@ -13,7 +13,7 @@ import Testing
   private static func work(_ engine: inout Engine, _ now: Instant) {
     try? engine.broadcast([1], on: "t", now: now)
     _ = try? engine.call(.ask, [1], on: "q", to: ["node-1"], deadline: now + .seconds(5), now: now)
-    engine.claimLock(LockID(prefix: "p", key: "k"), now: now)
+    engine.claimInTestRing(LockID(prefix: "p", key: "k"), now: now)
   }
 
   @Test(.slow, arguments: [(1, 1_000), (1, 10), (50, 1_000)])

@@ -101,7 +101,7 @@ import Testing
   func `a node whose transport stalls holds no lock, and suspects nobody`(stalled: Int) throws {
     let simulation = try settled(3)
     for node in 0..<3 {
-      simulation.mutate(node) { $0.claimLock(lock, now: $1) }
+      simulation.mutate(node) { $0.claimInTestRing(lock, now: $1) }
       try simulation.run(for: .seconds(1))
     }
     simulation.isolate([stalled])

@@ -82,7 +82,7 @@ import Testing
     let simulation = try Self.settled(5)
     let lock = LockID(prefix: "test", key: "key")
     for node in [1, 2] {
-      simulation.mutate(node) { engine, now in engine.claimLock(lock, now: now) }
+      simulation.mutate(node) { engine, now in engine.claimInTestRing(lock, now: now) }
       try simulation.run(for: .seconds(1))
     }
     try #require(simulation.holders(of: lock) == [1])

@@ -21,7 +21,7 @@ import Testing
   func `it waits for the name, and takes no lock meanwhile`(generation: UInt64, seed: Int) throws {
     try start(generation: generation, through: seed)
     let lock = LockID(rawValue: 1)
-    simulation.mutate(3) { $0.claimLock(lock, now: $1) }
+    simulation.mutate(3) { $0.claimInTestRing(lock, now: $1) }
     try simulation.run(for: .seconds(25))
     #expect(simulation.holders(of: lock) == [] && simulation.isMember(1))
     simulation.leave(1)

@@ -192,10 +192,10 @@ import Testing
     _ = try load.run(seed: seed) { simulation in
       second += 1
       switch second {
-      case 2: simulation.mutate(0) { $0.claimLock(first, now: $1) }
+      case 2: simulation.mutate(0) { $0.claimInTestRing(first, now: $1) }
       case 4:
         #expect(simulation.engine(at: 0).lockEpoch(of: first) != nil)
-        simulation.mutate(0) { $0.claimLock(lock, now: $1) }
+        simulation.mutate(0) { $0.claimInTestRing(lock, now: $1) }
       case 5:
         #expect(simulation.engine(at: 0).isDetached)
         #expect(simulation.engine(at: 0).lockEpoch(of: lock) != nil)

@@ -26,7 +26,7 @@ struct LockClaim: Sendable {
   }
 
   let id: LockID
-  let ring: RingID?
+  let ring: RingID
   private(set) var phase: Phase = .suspended
   /// The claimed epoch, or zero while the claim is suspended.
   private(set) var epoch: LockEpoch = 0
@@ -45,7 +45,7 @@ struct LockClaim: Sendable {
   /// The most members that a holder notifies of a release.
   private static var waiterLimit: Int { 16 }
 
-  init(_ id: LockID, in ring: RingID?) {
+  init(_ id: LockID, in ring: RingID) {
     self.id = id
     self.ring = ring
   }

@@ -1,12 +1,8 @@
 // Starts, suspends and grants this node's claims.
 extension Locks {
   /// Starts acquiring a lock, unless it is already held or claimed.
-  mutating func claim(_ id: LockID, in ring: RingID?, _ node: inout LocalNode) {
-    guard claims[id] == nil, ring == nil || index(of: ring) != nil else { return }
-    if ring == nil {
-      wakeVoting(&node)
-      hasLooseClaims = true
-    }
+  mutating func claim(_ id: LockID, in ring: RingID, _ node: inout LocalNode) {
+    guard claims[id] == nil, index(of: ring) != nil else { return }
     claims[id] = LockClaim(id, in: ring)
     self[leaseIn: ring].recentClaims.insert(id)
     startClaim(id, &node)

@@ -48,7 +48,7 @@ extension Locks {
   mutating func shutDown(_ node: inout LocalNode) {
     graceEndsAt = .never
     for id in sortedLocks { revoke(id, .stopped, &node) }
-    (rings, hasLooseClaims, voting, wait.isRunning) = ([], false, Voting(), false)
+    (rings, voting, wait.isRunning) = ([], Voting(), false)
   }
 
   mutating func dropHeldLocks(_ loss: LockLoss, _ node: inout LocalNode) {

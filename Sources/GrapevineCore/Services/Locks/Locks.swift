@@ -18,8 +18,6 @@ struct Locks: Sendable {
   var rings: [JoinedRing] = []
 
   var voting: Voting = Voting()
-  /// Whether the node has claimed a lock outside a ring, so that any member may be a rival.
-  var hasLooseClaims: Bool = false
   /// When a node with `minorityWait` takes locks without a lease; never while it has one.
   var wait: (endsAt: Instant, isRunning: Bool) = (.never, false)
 
@@ -58,7 +56,7 @@ extension LocalNode {
 
 extension Locks {
   var isInUse: Bool {
-    hasRings || !claims.isEmpty || voting.awakeSince != nil || voting.roster != nil
+    hasRings || voting.awakeSince != nil || voting.roster != nil
   }
 
   /// Handles a member that joined or came back, which may hold this node's locks too.

@@ -44,9 +44,7 @@ extension Locks {
     memory.lapsedAt = node.clock
     reportStatuses(&node)
     for id in sortedLocks where !Mutation.majorityOutlastsLease.isEnabled {
-      guard case let ring = claims[id]?.ring, owners.contains(leaseOwner(of: ring)) else {
-        continue
-      }
+      guard let ring = claims[id]?.ring, owners.contains(leaseOwner(of: ring)) else { continue }
       suspendClaim(id, until: .never)
       if epoch(of: id) != nil, minorityWait(in: ring, node) == nil { revoke(id, loss, &node) }
     }
@@ -112,10 +110,10 @@ extension Locks {
     reportStatuses(&node)
     guard let outcome else { return }
     if case .renewed = outcome { node.emit(.detail(.leaseRenewed)) }
-    var rivalsByRing: [RingID?: Set<MemberKey>] = [:]
+    var rivalsByRing: [RingID: Set<MemberKey>] = [:]
     let isNew = self[leaseIn: owner].term?.lowerBound == node.clock
     for id in pendingLocks(under: owner) {
-      let ring = claims[id]?.ring
+      guard let ring = claims[id]?.ring else { continue }
       let required = rivalsByRing[ring] ?? Set(rivals(in: ring, node))
       rivalsByRing[ring] = required
       transition(id, &node) { $0.handle(outcome, rivals: required) }
@@ -133,16 +131,15 @@ extension Locks {
   /// Returns the live members whose agreement a claim needs.
   ///
   /// Beside the listed members, these are the ring's members that may hold a lock without this
-  /// lease: they are older, have other settings, or have only just met this node's cluster.
-  func rivals(in ring: RingID?, _ node: borrowing LocalNode) -> [MemberKey] {
-    let (lease, scope) = (self[leaseIn: ring], index(of: ring).map { rings[$0].scope })
+  /// lease: they have other settings, or have only just met this node's cluster.
+  func rivals(in ring: RingID, _ node: borrowing LocalNode) -> [MemberKey] {
+    guard let index = index(of: ring) else { return [] }
+    let (lease, scope) = (self[leaseIn: ring], rings[index].scope)
     let (hasMajority, hasLease) = (leaseOwner(of: ring) != nil, lease.isRunning(at: node.clock))
     return node.livePeers.filter { member in
       guard !lease.hasEnded(member, node.members) else { return false }
       guard !lease.listed.contains(member) else { return true }
-      guard let usesMajority = scope.map({ node.usesMajority(member, in: $0) }) ?? false else {
-        return false
-      }
+      guard let usesMajority = node.usesMajority(member, in: scope) else { return false }
       return usesMajority != hasMajority
         || !hasMajority && !(hasLease && voting.askers.contains(member))
     }

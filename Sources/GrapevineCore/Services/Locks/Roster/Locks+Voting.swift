@@ -3,17 +3,16 @@ extension Locks {
   /// The intervals for which a ring has had two voters when the node warns of that.
   private static var pairWarningDelay: Int { 20 }
 
-  var wantsLease: Bool { hasLooseClaims || rings.contains(where: \.usesRoster) }
+  var wantsLease: Bool { rings.contains(where: \.usesRoster) }
 
   /// The live members of this node's rings with default locks.
   private func ringMembers(_ node: LocalNode) -> [MemberKey] {
     node.livePeers.filter { member in
-      hasLooseClaims
-        || rings.contains { $0.usesRoster && node.usesMajority(member, in: $0.scope) == false }
+      rings.contains { $0.usesRoster && node.usesMajority(member, in: $0.scope) == false }
     }
   }
 
-  /// Starts to ask for leases, before the node's first ring or claim that needs one.
+  /// Starts to ask for leases, before the node's first ring that needs one.
   mutating func wakeVoting(_ node: inout LocalNode) {
     guard !wantsLease else { return }
     voting.setAwake(true, node)
