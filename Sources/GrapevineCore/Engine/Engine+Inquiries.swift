@@ -29,7 +29,6 @@ extension Engine {
     switch request {
     case .version:
       .version(node.members.slot(of: peer).map { node.members.state($0).visible.version } ?? 0)
-    case .lock(let lock): .lock(locks.answer(lock, to: peer, &node))
     case .locks(let batch): .locks(locks.answer(batch, to: peer, &node))
     case .lease(let lease): locks.answer(lease, to: peer, &node)
     case .vote(let request): .vote(answer(request, to: peer))
@@ -60,8 +59,7 @@ extension Engine {
     switch reply {
     case .version(let version):
       queries.replication.confirm(by: peer, version: version, sequence: sequence, &node)
-    case .lock(let lock): locks.handle([lock], sequence, from: peer, &node)
-    case .locks(let batch): locks.handle(batch.items, sequence, from: peer, &node)
+    case .locks(let batch): locks.handle(batch, sequence, from: peer, &node)
     case .vote(let vote): handle(vote, sequence, from: peer)
     case .lease(let lease): locks.handle(lease, sequence, from: peer, &node)
     case .echo(let echo): queries.checkups.handle(echo, sequence, from: peer, &node)

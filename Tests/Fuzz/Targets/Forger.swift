@@ -119,7 +119,7 @@ struct Forger {
   mutating func appendRequest(to bytes: inout [UInt8]) {
     let sequence = sequence()
     var request = Inquiry.Request.version
-    if sequence & 1 != 0 { request = .lock(lockRequest()) }
+    if sequence & 1 != 0 { request = .locks([lockRequest()]) }
     if sequence & 9 == 9 { request = .locks(batch { $0.lockRequest() }) }
     if sequence & 25 == 8 { request = .echo(Echo(packetSize: choices.below(2_000))) }
     if sequence & 25 == 24 { request = .report(checkup: sequence, page: UInt8(choices.below(3))) }
@@ -137,24 +137,12 @@ struct Forger {
     guard sequence & 1 != 0 else {
       return Inquiry.write(.version(choices.number()), sequence, to: &bytes)
     }
-    guard sequence & 8 != 0 else { return Inquiry.write(.lock(lockReply()), sequence, to: &bytes) }
-    let replies = batch { forger in
-      var reply = forger.lockReply()
-      let owner = forger.choices.below(2) == 0 ? nil : forger.key()
-      if forger.choices.below(2) == 0 {
-        reply.promise = LockPromise(epoch: forger.choices.number(), owner: owner)
-      }
-      return reply
-    }
+    let replies = sequence & 8 == 0 ? [lockReply()] : batch { $0.lockReply() }
     Inquiry.write(.locks(replies), sequence, to: &bytes)
   }
 
-  private mutating func batch<Item>(_ item: (inout Self) -> Item) -> LockBatch<Item> {
-    LockBatch(
-      requestsConfirmation: choices.below(2) == 0,
-      pauseLimit: choices.number(),
-      items: (0..<choices.below(4)).map { _ in item(&self) }
-    )
+  private mutating func batch<Item>(_ item: (inout Self) -> Item) -> [Item] {
+    (0..<choices.below(4)).map { _ in item(&self) }
   }
 
   private mutating func lockReply() -> LockReply {

@@ -29,6 +29,7 @@ enum RoundTrip {
         let (sequence, reply) = try Inquiry.readReply(span, &copy.reader)
         Inquiry.write(reply, sequence, to: &copy.output)
       }
+      copy.copyUnusedFields(ofInquiryAt: 0)
     case .channel: try ChannelRecord.read(span, copy.reader).write(to: &copy.output)
     case .refusal, .done, .leaveAcknowledged: break
     }

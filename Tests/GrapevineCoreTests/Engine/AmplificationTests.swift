@@ -215,7 +215,7 @@ extension Scene {
     case .request:
       return [
         [1, 2, 3, 4, Inquiry.versionTopic],
-        [1, 2, 3, 4, Inquiry.lockTopic, 1, 2, 3, 4, 5, 6, 7, 8, 9, 1],
+        [1, 2, 3, 4, Inquiry.batchTopic, 0, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 1],
       ]
         + [Self.key(1), Self.stranger, MemberKey(engine.localID)].map { target in
           var bytes: [UInt8] = []
@@ -226,7 +226,7 @@ extension Scene {
     case .reply:
       return [
         [1, 2, 3, 4, Inquiry.versionTopic, 9],
-        [1, 2, 3, 4, Inquiry.lockTopic, 1, 2, 3, 4, 5, 6, 7, 8, 9, 1],
+        [1, 2, 3, 4, Inquiry.batchTopic, 0, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 1],
       ]
     }
   }

@@ -80,9 +80,9 @@ private struct Ring {
       if sequence != round.sequence { round = (sequence, packet.at) }
       if voters.contains(member) { vote(sequence, by: member) }
     } else if case .locks(let batch) = request, agreeing.contains(member) {
-      claimedEpochs.formUnion(batch.items.map(\.epoch))
-      let items = batch.items.map { LockReply(id: $0.id, epoch: $0.epoch, answer: .free) }
-      reply(.locks(LockBatch(pauseLimit: 1_000, items: items)), sequence, by: member)
+      claimedEpochs.formUnion(batch.map(\.epoch))
+      let items = batch.map { LockReply(id: $0.id, epoch: $0.epoch, answer: .free) }
+      reply(.locks(items), sequence, by: member)
     }
   }
 

@@ -1,9 +1,10 @@
 import GrapevineCore
 import Testing
 
+private let scope: LockScope = LockScope(prefix: "ring")
+
 /// Tests lock requests in batches, to the other member of a ring of two.
 struct LockBatchSupportTests {
-  private let scope: LockScope = LockScope(prefix: "ring")
   private let locks = (1...200).map { LockID(rawValue: $0) }
 
   private func makeStage() throws -> Stage {
@@ -34,19 +35,14 @@ struct LockBatchSupportTests {
     var engine = Engine.alone("node", GossipConfiguration())
     let claim = LockRequest(id: locks[0], epoch: 1, isHeld: false)
     var body: [UInt8] = []
-    Inquiry.write(Inquiry.Request.locks(LockBatch(pauseLimit: 0, items: [claim])), 1, to: &body)
+    Inquiry.write(Inquiry.Request.locks([claim]), 1, to: &body)
     let packet = FakePeer(id: MemberID(name: "seed", generation: 1)).packet(.request, body)
     engine.hear(packet, from: Stage.endpoint(0), now: .zero)
     var bytes: [UInt8] = []
     _ = engine.nextDatagram(into: &bytes)
     var reader = WireReader(PacketHeader.size..<bytes.count)
     let (_, reply) = try Inquiry.readReply(bytes.span, &reader)
-    #expect(
-      reply
-        == .locks(
-          LockBatch(pauseLimit: 1_000, items: [.init(id: locks[0], epoch: 1, answer: .wait)])
-        )
-    )
+    #expect(reply == .locks([LockReply(id: locks[0], epoch: 1, answer: .wait)]))
   }
 }
 
@@ -59,8 +55,13 @@ extension Stage {
   ) throws -> [Inquiry.Request] {
     let answer = { (lock: LockRequest) in LockReply(id: lock.id, epoch: lock.epoch, answer: .free) }
     var requests: [Inquiry.Request] = []
+    // The member's own request shows that it is a voter.
+    var preVote: [UInt8] = []
+    let lease = LeaseRequest(ring: scope.id, size: 2, interval: Self.interval, isPreVote: true)
+    Inquiry.write(Inquiry.Request.lease(lease), 1, to: &preVote)
     let end = now + duration
     while now < end {
+      send(0, .request, preVote)
       run(for: .milliseconds(5))
       let sent = packets(.request, to: 0)
       forget()
@@ -73,10 +74,9 @@ extension Stage {
         case .lease(let lease):
           Inquiry.write(.lease(LeaseReply(ring: lease.ring, askers: [])), sequence, to: &body)
         case .version: Inquiry.write(.version(0), sequence, to: &body)
-        case .locks(let batch) where !losesBatches || batch.items.count == 1:
-          let replies = LockBatch(pauseLimit: 1_000, items: batch.items.map(answer))
-          Inquiry.write(.locks(replies), sequence, to: &body)
-        case .lock, .locks, .vote, .echo, .report, .relayed: continue
+        case .locks(let batch) where !losesBatches || batch.count == 1:
+          Inquiry.write(.locks(batch.map(answer)), sequence, to: &body)
+        case .locks, .vote, .echo, .report, .relayed: continue
         }
         send(0, .reply, body)
       }

@@ -71,9 +71,9 @@ extension Stage {
     isHeld: Bool = false
   ) throws -> LockReply {
     let request = LockRequest(id: id, epoch: epoch, isHeld: isHeld)
-    guard case .lock(let reply) = try ask(index, .lock(request)) else {
+    guard case .locks(let replies) = try ask(index, .locks([request])), replies.count == 1 else {
       throw MalformedDatagram.malformed
     }
-    return reply
+    return replies[0]
   }
 }

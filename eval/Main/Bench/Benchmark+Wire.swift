@@ -44,12 +44,12 @@ extension Benchmark {
     packet("request", .request, readRequest) { Inquiry.write(.version, UInt32($1), to: &$0) },
     packet("lock-request", .request, readRequest) { bytes, index in
       let lock = LockRequest(id: LockID(rawValue: 7), epoch: 3, isHeld: false)
-      Inquiry.write(.lock(lock), UInt32(index), to: &bytes)
+      Inquiry.write(.locks([lock]), UInt32(index), to: &bytes)
     },
     packet("reply", .reply, readReply) { Inquiry.write(.version(10_000), UInt32($1), to: &$0) },
     packet("lock-reply", .reply, readReply) { bytes, index in
       let lock = LockReply(id: LockID(rawValue: 7), epoch: 3, answer: .free)
-      Inquiry.write(.lock(lock), UInt32(index), to: &bytes)
+      Inquiry.write(.locks([lock]), UInt32(index), to: &bytes)
     },
   ]
 

@@ -57,10 +57,21 @@ package struct Reencoder {
     case .request:
       let (sequence, request) = try Inquiry.readRequest(bytes, &reader)
       Inquiry.write(request, sequence, to: &output)
+      copyUnusedFields(ofInquiryAt: PacketHeader.size)
     case .reply:
       let (sequence, reply) = try Inquiry.readReply(bytes, &reader)
       Inquiry.write(reply, sequence, to: &output)
+      copyUnusedFields(ofInquiryAt: PacketHeader.size)
     }
+  }
+
+  /// Restores the two fields that the parser skips in a batch of locks.
+  package mutating func copyUnusedFields(ofInquiryAt start: Int) {
+    let topic = start + (output[start + 4] == Inquiry.relayTopic ? 14 : 4)
+    guard output[topic] == Inquiry.batchTopic,
+      let end = source[(topic + 2)...].firstIndex(where: { $0 < 0x80 })
+    else { return }
+    output.replaceSubrange((topic + 1)...(topic + 2), with: source[(topic + 1)...end])
   }
 
   /// Copies the rest of the source as a digest.

@@ -2,8 +2,6 @@
 package enum Inquiry {
   /// Asks which version of the requester's state the receiver has.
   package static let versionTopic: UInt8 = 1
-  /// Asks whether a lock is free.
-  package static let lockTopic: UInt8 = 2
   /// Wraps a request that the receiver must forward to another member.
   package static let relayTopic: UInt8 = 3
   /// Asks whether several locks are free.
@@ -19,8 +17,7 @@ package enum Inquiry {
 
   package enum Request: Hashable, Sendable {
     case version
-    case lock(LockRequest)
-    case locks(LockBatch<LockRequest>)
+    case locks([LockRequest])
     case lease(LeaseRequest)
     indirect case vote(VoteRequest)
     indirect case echo(Echo)
@@ -46,8 +43,7 @@ package enum Inquiry {
 
   package enum Reply: Hashable, Sendable {
     case version(Version)
-    case lock(LockReply)
-    case locks(LockBatch<LockReply>)
+    case locks([LockReply])
     case lease(LeaseReply)
     indirect case vote(Vote)
     indirect case echo(Echo)
@@ -66,13 +62,10 @@ package enum Inquiry {
   private static func write(_ request: Request, to bytes: inout [UInt8]) {
     switch request {
     case .version: bytes.append(versionTopic)
-    case .lock(let lock):
-      bytes.append(lockTopic)
-      LockFormat.write(lock, to: &bytes)
     case .locks(let batch):
       bytes.append(batchTopic)
-      LockFormat.writeHeader(of: batch, to: &bytes)
-      for lock in batch.items { LockFormat.write(lock, to: &bytes) }
+      LockFormat.writeBatchHeader(to: &bytes)
+      for lock in batch { LockFormat.write(lock, to: &bytes) }
     case .lease(let lease):
       bytes.append(leaseTopic)
       lease.write(to: &bytes)
@@ -104,13 +97,10 @@ package enum Inquiry {
     case .version(let version):
       bytes.append(versionTopic)
       bytes.appendVarint(version)
-    case .lock(let lock):
-      bytes.append(lockTopic)
-      LockFormat.write(lock, to: &bytes)
     case .locks(let batch):
       bytes.append(batchTopic)
-      LockFormat.writeHeader(of: batch, to: &bytes)
-      for lock in batch.items { LockFormat.write(lock, to: &bytes) }
+      LockFormat.writeBatchHeader(to: &bytes)
+      for lock in batch { LockFormat.write(lock, to: &bytes) }
     case .lease(let lease):
       bytes.append(leaseTopic)
       lease.write(to: &bytes)
@@ -143,7 +133,6 @@ package enum Inquiry {
     var request: Request
     switch topic {
     case versionTopic: request = .version
-    case lockTopic: request = .lock(try LockFormat.readRequest(bytes, &reader))
     case batchTopic:
       request = .locks(try LockFormat.readBatch(bytes, &reader, item: LockFormat.readRequest))
     case leaseTopic: request = .lease(try LeaseRequest.read(bytes, &reader))
@@ -167,10 +156,6 @@ package enum Inquiry {
     let reply: Reply
     switch try reader.byte(bytes) {
     case versionTopic: reply = .version(try reader.varint(bytes))
-    case lockTopic:
-      let lock = try LockFormat.readReply(bytes, &reader)
-      guard lock.promise == nil else { throw .malformed }
-      reply = .lock(lock)
     case batchTopic:
       reply = .locks(try LockFormat.readBatch(bytes, &reader, item: LockFormat.readReply))
     case leaseTopic: reply = .lease(try LeaseReply.read(bytes, &reader))

@@ -1,16 +1,13 @@
 // Decides how this node replies to other members' lock requests, and handles their replies.
 extension Locks {
   /// Replies to as many requests as fit in one packet; the peer retries the rest.
-  mutating func answer(
-    _ batch: LockBatch<LockRequest>,
-    to peer: MemberKey,
-    _ node: inout LocalNode
-  ) -> LockBatch<LockReply> {
-    let replies = batch.items.prefix(node.lockBatchCapacity).map { answer($0, to: peer, &node) }
-    return node.lockBatch(replies, requestsConfirmation: batch.requestsConfirmation)
+  mutating func answer(_ batch: [LockRequest], to peer: MemberKey, _ node: inout LocalNode)
+    -> [LockReply]
+  {
+    batch.prefix(node.lockBatchCapacity).map { answer($0, to: peer, &node) }
   }
 
-  mutating func answer(_ request: LockRequest, to peer: MemberKey, _ node: inout LocalNode)
+  private mutating func answer(_ request: LockRequest, to peer: MemberKey, _ node: inout LocalNode)
     -> LockReply
   {
     let id = request.id

@@ -105,7 +105,7 @@ extension Locks {
       guard !items.isEmpty else { break }
       sessions[member].recordRequest(for: items.map(\.id))
       packetBudget -= 1 + items.count / 16
-      outgoing.append(InquiryBatch(.locks(node.lockBatch(items)), nextSequence(&node), [member]))
+      outgoing.append(InquiryBatch(.locks(items), nextSequence(&node), [member]))
     }
   }
 
@@ -131,7 +131,7 @@ extension Locks {
       while items.count < capacity, let next = sessions[member].released.next() {
         items.append(next)
       }
-      let reply = Inquiry.Reply.locks(node.lockBatch(items))
+      let reply = Inquiry.Reply.locks(items)
       node.send(reply, 0, to: node.members.endpoint(inSlot: slot))
       packetBudget -= 1 + items.count / 16
     }
@@ -141,13 +141,5 @@ extension Locks {
 extension LocalNode {
   var lockBatchCapacity: Int {
     LockFormat.batchCapacity(packetSize: configuration.maximumPacketSize)
-  }
-
-  func lockBatch<Item>(_ items: [Item], requestsConfirmation: Bool = false) -> LockBatch<Item> {
-    LockBatch(
-      requestsConfirmation: requestsConfirmation,
-      pauseLimit: pauseLimit.wholeMilliseconds,
-      items: items
-    )
   }
 }

@@ -109,9 +109,7 @@ struct DatagramCorpus {
     }
     let asker = MemberKey(MemberID(name: "node 2 \u{E9}", generation: 5))
     let lock = LockRequest(id: LockID(rawValue: 7), epoch: 3, isHeld: false)
-    for question: Inquiry.Request in [
-      .version, .lock(lock), .locks(.init(pauseLimit: 1, items: [lock])),
-    ] {
+    for question: Inquiry.Request in [.version, .locks([lock]), .locks([lock, lock])] {
       var bytes: [UInt8] = []
       PacketHeader(kind: .request, label: 0, sender: asker).write(to: &bytes)
       Inquiry.write(.relayed(question, Inquiry.Route(target: key, hops: 2)), 1, to: &bytes)

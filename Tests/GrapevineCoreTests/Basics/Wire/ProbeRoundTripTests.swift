@@ -171,8 +171,8 @@ struct ProbeRoundTripTests {
       _ = try Inquiry.readRequest(span, &reader)
     }
     var random = Xoshiro256(seed: 9)
-    let lock = LockRequest(id: LockID(rawValue: random.next()), epoch: 300, isHeld: true)
-    for question: Inquiry.Request in [.version, .lock(lock)] {
+    let lease = LeaseRequest(ring: random.next(), size: 3, interval: .zero, isPreVote: true)
+    for question: Inquiry.Request in [.version, .lease(lease)] {
       for hops in 0...Inquiry.Route.hopLimit + 1 {
         let route = Inquiry.Route(target: Self.key(&random), hops: hops)
         let request = Inquiry.Request.relayed(question, route)
@@ -202,40 +202,46 @@ struct ProbeRoundTripTests {
       let epoch = RoundTripTests.number(&random)
       var bytes: [UInt8] = []
       let asked = LockRequest(id: id, epoch: epoch, isHeld: answer == .held)
-      Inquiry.write(.lock(asked), sequence, to: &bytes)
+      Inquiry.write(.locks([asked]), sequence, to: &bytes)
       var reader = WireReader(0..<bytes.count)
       let question = try Inquiry.readRequest(bytes.span, &reader)
       #expect(question.sequence == sequence)
-      #expect(question.request == .lock(asked))
+      #expect(question.request == .locks([asked]))
       bytes = []
       let reply = LockReply(id: id, epoch: epoch, answer: answer)
-      Inquiry.write(.lock(reply), sequence, to: &bytes)
+      Inquiry.write(.locks([reply]), sequence, to: &bytes)
       reader = WireReader(0..<bytes.count)
       let read = try Inquiry.readReply(bytes.span, &reader)
-      #expect(read.sequence == sequence && read.reply == .lock(reply))
+      #expect(read.sequence == sequence && read.reply == .locks([reply]))
       bytes[bytes.count - 1] = UInt8(LockAnswer.allCases.count)
       reader = WireReader(0..<bytes.count)
       #expect(throws: MalformedDatagram.malformed) { try Inquiry.readReply(bytes.span, &reader) }
     }
   }
 
+  @Test func `a batch is read whatever its unused number is`() throws {
+    // As 0.7.0 sends it, with 1,000 in that field.
+    let bytes: [UInt8] = [9, 0, 0, 0, 4, 0, 0xE8, 0x07, 7, 0, 0, 0, 0, 0, 0, 0, 3, 1]
+    var (first, second) = (WireReader(0..<bytes.count), WireReader(0..<bytes.count))
+    let request = LockRequest(id: LockID(rawValue: 7), epoch: 3, isHeld: true)
+    #expect(try Inquiry.readRequest(bytes.span, &first).request == .locks([request]))
+    let reply = LockReply(id: request.id, epoch: 3, answer: .held)
+    #expect(try Inquiry.readReply(bytes.span, &second).reply == .locks([reply]))
+  }
+
   @Test(arguments: [0, 1, LockFormat.batchLimit, LockFormat.batchLimit + 1])
   func `lock batches round-trip up to their size limit`(count: Int) throws {
     var random = Xoshiro256(seed: 8)
     let replies = (0..<count).map { index in
-      let promise = LockPromise(epoch: 9, owner: index % 2 == 0 ? nil : Self.key(&random))
-      return LockReply(
+      LockReply(
         id: LockID(rawValue: random.next()),
         epoch: RoundTripTests.number(&random),
-        answer: LockAnswer.allCases[index % LockAnswer.allCases.count],
-        promise: index % 3 == 0 ? promise : nil
+        answer: LockAnswer.allCases[index % LockAnswer.allCases.count]
       )
     }
     let requests = replies.map { LockRequest(id: $0.id, epoch: $0.epoch, isHeld: $0.epoch > 99) }
-    let request = Inquiry.Request.locks(LockBatch(pauseLimit: 1_000, items: requests))
-    let reply = Inquiry.Reply.locks(
-      .init(requestsConfirmation: true, pauseLimit: 0, items: replies)
-    )
+    let request = Inquiry.Request.locks(requests)
+    let reply = Inquiry.Reply.locks(replies)
     var (asked, answered): ([UInt8], [UInt8]) = ([], [])
     Inquiry.write(request, 9, to: &asked)
     Inquiry.write(reply, 9, to: &answered)

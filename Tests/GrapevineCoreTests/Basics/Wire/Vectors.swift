@@ -321,17 +321,12 @@ enum Vectors {
 
   private static var lockRequests: [UInt8] {
     let lock = LockRequest(id: LockID(prefix: "shards", key: "7"), epoch: 300, isHeld: true)
-    return packet(.request) {
-      Inquiry.write(.locks(LockBatch(pauseLimit: 1_000, items: [lock])), sequence, to: &$0)
-    }
+    return packet(.request) { Inquiry.write(.locks([lock]), sequence, to: &$0) }
   }
 
   private static var lockReplies: [UInt8] {
-    var lock = LockReply(id: LockID(prefix: "shards", key: "7"), epoch: 300, answer: .free)
-    lock.promise = LockPromise(epoch: 301, owner: MemberKey(bob))
-    return packet(.reply) {
-      Inquiry.write(.locks(LockBatch(pauseLimit: 1_000, items: [lock])), sequence, to: &$0)
-    }
+    let lock = LockReply(id: LockID(prefix: "shards", key: "7"), epoch: 300, answer: .free)
+    return packet(.reply) { Inquiry.write(.locks([lock]), sequence, to: &$0) }
   }
 
   private static var leaseRequest: [UInt8] {
@@ -398,7 +393,7 @@ enum Vectors {
   private static var inquiry: [UInt8] {
     var payload: [UInt8] = []
     let lock = LockRequest(id: LockID(prefix: "shards", key: "7"), epoch: 300, isHeld: false)
-    Inquiry.write(.lock(lock), sequence, to: &payload)
+    Inquiry.write(.locks([lock]), sequence, to: &payload)
     return frame(.inquiry, payload)
   }
 
