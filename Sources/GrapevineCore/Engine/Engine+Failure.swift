@@ -107,14 +107,9 @@ extension Engine {
     detector.muteCheck.end(&node)
     let owner = node.acks.owner(of: ack.sequence)
     let isDirect = peer == ack.target
-    if isDirect, let section = ack.section {
-      // A node of `d27e98da` that few members reach confirms its down status in this ack.
-      let answersChallenge =
-        owner == .challenge && detector.challenges.expects(ack.sequence, from: peer)
-      if apply(section, bytes, via: answersChallenge ? .challenge : .push, from: peer).isBehind {
-        // The member refuted its tombstone, so fetch its state again.
-        AntiEntropy.pull([peer], from: source, &node)
-      }
+    if isDirect, let section = ack.section, apply(section, bytes, via: .push, from: peer).isBehind {
+      // The member refuted its tombstone, so fetch its state again.
+      AntiEntropy.pull([peer], from: source, &node)
     }
     if isDirect, owner == nil || owner == .probe { detector.countAck(from: peer) }
     switch owner {

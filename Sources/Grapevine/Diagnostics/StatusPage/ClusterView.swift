@@ -72,8 +72,6 @@ struct ClusterView {
       .filter { filter.matches($0, inState: state(of: $0), engine) }
     let holdings = Self.holdings(in: rings)
     json.add("node", report.id.name)
-    // The previous release's command rejects a filtered list that lacks this field.
-    json.add("filtered", !filter.isEmpty)
     json.add("members", each: members) { json, member in
       let asked = filter.entries(of: member, engine)
       write(member, keyLimit: 4, sizeLimit: 64, asked: asked, holdings: holdings, to: &json)

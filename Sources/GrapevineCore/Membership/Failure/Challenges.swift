@@ -51,18 +51,12 @@ struct Challenges: Sendable {
     return true
   }
 
-  /// Returns whether an ack answers a pending challenge.
-  ///
-  /// In such an ack, the member may confirm that it is down.
-  func expects(_ sequence: SequenceNumber, from key: MemberKey) -> Bool {
-    pending.contains { $0.key == key && $0.sequence == sequence }
-  }
-
   /// Drops a report, because its member has answered a relay.
   mutating func handleRelayedAck(_ ack: Ping, _ node: inout LocalNode) {
-    guard expects(ack.sequence, from: ack.target) else { return }
-    pending.removeAll { $0.key == ack.target }
-    node.acks.remove(ack.sequence)
+    guard let index = pending.firstIndex(where: { $0.key == ack.target }),
+      pending[index].sequence == ack.sequence
+    else { return }
+    node.acks.remove(pending.remove(at: index).sequence)
   }
 
   /// Ends a member's challenge if its new incarnation refutes the report.

@@ -83,11 +83,7 @@ extension Locks {
     from peer: MemberKey,
     _ node: inout LocalNode
   ) {
-    guard peer != node.key else { return }
-    guard let index = index(of: leaseOwner(of: reply.ring)) else {
-      voting.canvass.handle(nil, sequence, from: peer, node)
-      return followVoting(&node)
-    }
+    guard peer != node.key, let index = index(of: leaseOwner(of: reply.ring)) else { return }
     let outcome = rings[index].majority?.handle(reply.askers, sequence, from: peer, node)
     apply(outcome, in: reply.ring, &node)
     nextDue = min(nextDue, max(node.clock, rings[index].nextDue))

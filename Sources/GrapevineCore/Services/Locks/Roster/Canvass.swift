@@ -1,7 +1,6 @@
 /// Asks every live member for its roster, and whether a new one may be founded.
 ///
-/// The question is a ``LeaseRequest``, so that members which can't vote answer too. In place of a
-/// ring, it has the asker's number of live members.
+/// The question is a ``LeaseRequest`` with the asker's number of live members in place of a ring.
 struct Canvass: Sendable {
   struct Pass: Sendable {
     let sequence: SequenceNumber
@@ -9,7 +8,7 @@ struct Canvass: Sendable {
     /// Whether the members remember this node, because it is about to found a roster.
     let isBinding: Bool
     var answered: Set<MemberKey> = []
-    /// Those of them that can vote.
+    /// Those of them that can vote, because they are no visitors.
     var able: Set<MemberKey> = []
     /// The members that the answers have listed.
     var listed: Set<MemberKey> = []
@@ -76,9 +75,9 @@ struct Canvass: Sendable {
     return nil
   }
 
-  /// Takes an answer, which is nil from a member that can't vote.
+  /// Records a member's answer.
   mutating func handle(
-    _ vote: Vote?,
+    _ vote: Vote,
     _ sequence: SequenceNumber,
     from peer: MemberKey,
     _ node: borrowing LocalNode
@@ -88,14 +87,12 @@ struct Canvass: Sendable {
     }
     current.awaited.removeAll { $0 == peer }
     current.answered.insert(peer)
-    if let vote {
-      if !vote.isVisitor { current.able.insert(peer) }
-      current.listed.formUnion(vote.list.changes.filter(\.isListed).map(\.member))
-      let isListed = vote.list.changes.contains { $0.member == node.key && $0.isListed }
-      if vote.list.hasMore || current.isBinding && !isListed { current.hasGaps = true }
-      current.hasObjection = current.hasObjection || !vote.agrees
-      current.hasMetLease = current.hasMetLease || vote.isActive
-    }
+    if !vote.isVisitor { current.able.insert(peer) }
+    current.listed.formUnion(vote.list.changes.filter(\.isListed).map(\.member))
+    let isListed = vote.list.changes.contains { $0.member == node.key && $0.isListed }
+    if vote.list.hasMore || current.isBinding && !isListed { current.hasGaps = true }
+    current.hasObjection = current.hasObjection || !vote.agrees
+    current.hasMetLease = current.hasMetLease || vote.isActive
     pass = current
     if current.awaited.isEmpty { nextDue = min(nextDue, node.clock) }
   }
