@@ -30,14 +30,14 @@ extension Engine {
   }
 
   /// Returns whether the sender of an introduction belongs to this cluster, and records that.
-  package mutating func review(_ other: Introduction?, of sender: MemberKey, at address: Endpoint)
+  package mutating func review(_ other: Introduction, of sender: MemberKey, at address: Endpoint)
     -> Bool
   {
     let seeds = ownSeeds
     guard admission.isRelated(other, sender, at: address, seeds, node) else {
       admission.refuse(sender, other, now: node.clock)
       // This node's own look-up may be the outdated one.
-      if other?.flags.contains(.isLookedUp) == true { joins.joining.bringRoundForward(node) }
+      if other.flags.contains(.isLookedUp) { joins.joining.bringRoundForward(node) }
       return false
     }
     admission.admit(sender, other, at: address, seeds, node)
@@ -69,7 +69,9 @@ extension Engine {
   /// Admits or refuses the sender of an ack; a heartbeat then makes up for its dropped packets.
   mutating func handleIntroduction(_ other: Introduction?, in ack: Ping, at source: Endpoint) {
     let (peer, wasKnown) = (ack.target, admission.knows(ack.target, node))
-    guard review(other, of: peer, at: source) else { return node.metrics.drops[.misdirected] += 1 }
+    guard let other, review(other, of: peer, at: source) else {
+      return node.metrics.drops[.misdirected] += 1
+    }
     if !wasKnown { Heartbeats.send(to: source, &node) }
     guard node.members.isLive(peer) else { return }
     joins.joining.handleHello(of: peer, ack.section?.signal, now: node.clock)

@@ -86,6 +86,7 @@ extension Engine {
     _ claim: Section.StatusClaim,
     _ session: StreamSession
   ) -> Bool {
+    guard let other else { return false }
     let key = MemberKey(peer)
     if purpose == .ping {
       // Strangers get an answer too, which shows them that their member has ended.

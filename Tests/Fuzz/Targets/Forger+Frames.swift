@@ -40,7 +40,7 @@ extension Forger {
       switch code {
       case .busy, .wrongLabel, .closing: break
       case .versionMismatch: payload += choices.nextBytes(2)
-      case .nameHeld: appendIntroduction(to: &payload)
+      case .nameHeld: appendSender(to: &payload)
       }
     case .digest:
       let choice = choices.byte()
@@ -74,17 +74,19 @@ extension Forger {
       hello.highestVersion = choices.byte()
     }
     hello.write(to: &payload)
-    appendIntroduction(to: &payload)
+    appendSender(Introduction(flags: .vouches), to: &payload)
   }
 
   /// Appends the identity and status that a handshake must contain.
-  private mutating func appendIntroduction(to payload: inout [UInt8]) {
+  private mutating func appendSender(_ introduction: Introduction? = nil, to payload: inout [UInt8])
+  {
     let identity = identity()
     let head = Section.begin(identity.key, in: &payload)
     let field = Section.begin(tag: Section.Tag.identity, in: &payload)
     identity.write(to: &payload)
     Section.end(field, in: &payload)
     Section.write(claim(), to: &payload)
+    introduction?.write(to: &payload)
     Section.end(head, in: &payload)
   }
 }

@@ -17,7 +17,8 @@ struct FakePeer {
     of id: MemberID,
     _ status: MemberStatus = MemberStatus(),
     age: UInt64 = 0,
-    at endpoint: Endpoint = Self.endpoint
+    at endpoint: Endpoint = Self.endpoint,
+    introduction: Introduction? = nil
   ) -> [UInt8] {
     var bytes: [UInt8] = []
     let head = Section.begin(MemberKey(id), in: &bytes)
@@ -26,6 +27,7 @@ struct FakePeer {
       Section.StatusClaim(status: status, age: age, endpoint: endpoint),
       to: &bytes
     )
+    introduction?.write(to: &bytes)
     Section.end(head, in: &bytes)
     return bytes
   }
@@ -47,11 +49,14 @@ struct FakePeer {
     return bytes + payload
   }
 
-  func hello(_ purpose: StreamPurpose = .sync) -> [UInt8] {
+  func hello(
+    _ purpose: StreamPurpose = .sync,
+    introduction: Introduction? = Introduction(flags: .vouches)
+  ) -> [UInt8] {
     var payload: [UInt8] = []
     Hello(label: PacketHeader.hash(label: label), purpose: purpose, instance: 77)
       .write(to: &payload)
-    return frame(.hello, payload + section())
+    return frame(.hello, payload + Self.section(of: id, introduction: introduction))
   }
 
   func digest(

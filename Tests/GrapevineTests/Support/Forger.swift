@@ -96,7 +96,8 @@ struct Forger: Sendable {
     _ status: MemberStatus? = MemberStatus(),
     at endpoint: Endpoint = Endpoint(ipv4: 0x7F00_0001, port: 9),
     age: UInt64 = 0,
-    _ claim: State? = nil
+    _ claim: State? = nil,
+    introduction: Introduction? = nil
   ) -> [UInt8] {
     var bytes: [UInt8] = []
     let head = Section.begin(MemberKey(id), in: &bytes)
@@ -105,6 +106,7 @@ struct Forger: Sendable {
       Section.write(Section.StatusClaim(status: status, age: age, endpoint: endpoint), to: &bytes)
     }
     if let claim { write(claim, to: &bytes) }
+    introduction?.write(to: &bytes)
     Section.end(head, in: &bytes)
     return bytes
   }
@@ -181,6 +183,7 @@ struct Forger: Sendable {
   ) -> [UInt8] {
     var payload: [UInt8] = []
     Hello(label: label, purpose: purpose, instance: 77).write(to: &payload)
-    return Self.frame(.hello, payload + Self.section(id, at: endpoint))
+    let section = Self.section(id, at: endpoint, introduction: Introduction(flags: .vouches))
+    return Self.frame(.hello, payload + section)
   }
 }

@@ -1,7 +1,7 @@
 /// Decides whether an unknown node belongs to this cluster, or only has a former member's address.
 ///
 /// A node is admitted if its ``Introduction`` has this cluster's ID, if it vouches for this node,
-/// or if it has this node as a seed and means it. A node without an introduction is admitted too.
+/// or if it has this node as a seed and means it.
 struct Admission: Sendable {
   /// This node's seeds.
   struct Seeds: Sendable {
@@ -78,14 +78,14 @@ struct Admission: Sendable {
 
   /// Returns whether the sender of an introduction belongs to this cluster.
   func isRelated(
-    _ other: Introduction?,
+    _ other: Introduction,
     _ sender: MemberKey,
     at address: Endpoint,
     _ seeds: Seeds,
     _ node: borrowing LocalNode
   ) -> Bool {
     guard !wouldBridge(other, sender, node) else { return false }
-    guard let other, !other.flags.contains(.vouches), !knows(sender, node),
+    guard !other.flags.contains(.vouches), !knows(sender, node),
       other.cluster == nil || other.cluster != cluster
     else { return true }
     guard other.flags.contains(.listsReceiver) else {
@@ -113,9 +113,9 @@ struct Admission: Sendable {
   /// Returns whether this node is a visitor, and the sender is in another cluster than its first.
   ///
   /// A visitor that has lost all its peers may go on with another, since they may have restarted.
-  func wouldBridge(_ other: Introduction?, _ sender: MemberKey, _ node: borrowing LocalNode) -> Bool
+  func wouldBridge(_ other: Introduction, _ sender: MemberKey, _ node: borrowing LocalNode) -> Bool
   {
-    guard let cluster, let theirs = other?.cluster, theirs != cluster, node.isVisitor(node.slot)
+    guard let cluster, let theirs = other.cluster, theirs != cluster, node.isVisitor(node.slot)
     else { return false }
     let hasLostAll = node.livePeerCount == 0 && node.members.count + node.tombstones.count > 1
     return !hasLostAll && !knows(sender, node)
@@ -160,25 +160,24 @@ extension Admission {
   /// Records that the node at `address` belongs to this cluster, and takes the older of their IDs.
   mutating func admit(
     _ sender: MemberKey,
-    _ other: Introduction?,
+    _ other: Introduction,
     at address: Endpoint,
     _ seeds: Seeds,
     _ node: borrowing LocalNode
   ) {
     if !knows(sender, node) { admitted = admitted.suffix(Self.admittedLimit - 1) + [sender] }
     if seeds.endpoints.contains(address) {
-      recordPredecessor(other?.seeds.hash ?? 0, at: address, seeds)
+      recordPredecessor(other.seeds.hash, at: address, seeds)
     }
     // An ID begins with the founder's generation, which is its start time by default.
     let fresh = node.id.generation << 22 | node.instance >> 42 | 1
-    let oldest = [cluster, other?.cluster].compactMap(\.self).min() ?? fresh
-    // A peer without an introduction can't pass on the ID that other members have.
-    if oldest != cluster, cluster != nil || other == nil { announcementCount = 3 }
+    let oldest = [cluster, other.cluster].compactMap(\.self).min() ?? fresh
+    if oldest != cluster, cluster != nil { announcementCount = 3 }
     cluster = oldest
   }
 
-  mutating func refuse(_ sender: MemberKey, _ other: Introduction?, now: Instant) {
-    guard let other, other.cluster != nil, other.flags.contains(.listsReceiver) else { return }
+  mutating func refuse(_ sender: MemberKey, _ other: Introduction, now: Instant) {
+    guard other.cluster != nil, other.flags.contains(.listsReceiver) else { return }
     let end = now.advanced(by: Self.disputeLifetime)
     dispute = Dispute(sender: sender, introduction: other, endsAt: end)
   }

@@ -376,6 +376,7 @@ enum Vectors {
     let head = Section.begin(MemberKey(bob), in: &payload)
     Section.write(identity: bob, to: &payload)
     Section.write(claim(of: MemberStatus()), to: &payload)
+    Introduction(flags: .vouches).write(to: &payload)
     Section.end(head, in: &payload)
     return frame(.hello, payload)
   }

@@ -144,7 +144,9 @@ struct Arena: Sendable {
     let question = try #require(replies.first { $0[3] == PacketKind.ping.rawValue })
     // An ack begins like the ping that it answers.
     let body = question.dropFirst(PacketHeader.size).prefix(Forger.pingBody(key, 0).count)
-    let answers = socket.send([attacker.packet(.ack, Array(body))], to: target, of: key)
+    let introduction = Introduction(flags: .vouches)
+    let section = Forger.section(attacker.id, isNamed: false, nil, introduction: introduction)
+    let answers = socket.send([attacker.packet(.ack, body + section)], to: target, of: key)
     try #require(answers.contains { $0[3] == PacketKind.heartbeat.rawValue })
     return attacker
   }
