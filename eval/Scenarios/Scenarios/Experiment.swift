@@ -293,12 +293,12 @@ extension Experiment {
   /// Measures the idle traffic of the whole cluster per second, and records it as the baseline of
   /// ``peak``.
   @discardableResult
-  package func measureIdleRate(over window: Duration? = nil) throws -> TrafficCount {
+  func measureIdleRate() throws -> TrafficCount {
     // Virtual time is cheap, and a longer window gives a more accurate mean.
     let intervals = options.network == .simulated ? 40 : 10
     let before = cluster.traffic(of: nodes)
     let begin = cluster.now
-    try sleep(window ?? options.interval * intervals, "measuring the idle rate")
+    try sleep(options.interval * intervals, "measuring the idle rate")
     let seconds = cluster.now.duration(since: begin).seconds
     let rate = (cluster.traffic(of: nodes) - before) * (1 / seconds)
     peak.idleRates.append(rate.packets / Double(nodes.count))
