@@ -205,10 +205,6 @@ let tests: [Target] = [
     ]
   ),
   .testTarget(
-    name: "GrapevineSimulationTests",
-    dependencies: ["TestSupport", "GrapevineSimulation", "GrapevineCore", "GrapevineTrials"]
-  ),
-  .testTarget(
     name: "GrapevineTestingTests",
     dependencies: [
       "Grapevine", "GrapevineTesting", "GrapevineTransport", "TestNodes", "TestSupport",
@@ -221,6 +217,15 @@ let tests: [Target] = [
       "Grapevine", "GrapevineCommand", "GrapevineCommandLine", "GrapevineCore", "GrapevineSharding",
       "GrapevineTransport", "TestSupport",
     ]
+  ),
+  .testTarget(name: "TidyTests", dependencies: ["TestSupport"]),
+]
+
+/// Tests that simulate whole clusters, or replay the fuzzers' inputs.
+let longTests: [Target] = [
+  .testTarget(
+    name: "GrapevineSimulationTests",
+    dependencies: ["TestSupport", "GrapevineSimulation", "GrapevineCore", "GrapevineTrials"]
   ),
   .testTarget(
     name: "EvalTests",
@@ -235,16 +240,16 @@ let tests: [Target] = [
     dependencies: ["FuzzTargets", "TestSupport"],
     path: "Tests/FuzzTests"
   ),
-  .testTarget(name: "TidyTests", dependencies: ["TestSupport"]),
 ]
 
-// `swift test` compiles the suites in the folders named Slow only if it will run them.
-if Context.environment["SLOW"] == nil, Context.environment["FULL"] == nil {
-  let withSlowSuites: Set<String> = [
-    "EvalTests", "GrapevineCoreTests", "GrapevineShardingTests", "GrapevineSimulationTests",
-    "GrapevineTests",
-  ]
-  for target in tests where withSlowSuites.contains(target.name) { target.exclude.append("Slow") }
+// Most of the time of `swift test` goes into compiling tests. So it compiles the long tests, and
+// the folders named Slow, only on request.
+let hasAllTests: Bool = Context.environment["SLOW"] != nil || Context.environment["FULL"] != nil
+let withSlowSuites: Set<String> = [
+  "GrapevineCoreTests", "GrapevineShardingTests", "GrapevineTests",
+]
+for target in tests where !hasAllTests && withSlowSuites.contains(target.name) {
+  target.exclude.append("Slow")
 }
 
 let package = Package(
@@ -306,7 +311,7 @@ let package = Package(
   ],
   targets: Array(
     [engine, library, integrations, testing, command, evaluation, testSupport, tests].joined()
-  ),
+  ) + (hasAllTests ? longTests : []),
   swiftLanguageModes: [.v6]
 )
 

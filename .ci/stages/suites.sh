@@ -1,6 +1,8 @@
-# Catches errors and warnings in the slow suites, which the README's test command doesn't compile.
+# Catches errors and warnings in the tests that the README's test command doesn't compile, and what
+# the shorter simulations among them find. Those also compare eval with the manual.
 #
-# Reads: library integrations command eval tests
+# Reads: manual engine runtime integrations command eval tests
 source .ci/lib/builds.sh
 
 once build_slow
+tested "$debug_tests" --testing-library swift-testing --filter '^(GrapevineSimulation|Eval)Tests\.'

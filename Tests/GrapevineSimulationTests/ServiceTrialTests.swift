@@ -26,7 +26,7 @@ import Testing
     #expect(protected == control)
   }
 
-  @Test(arguments: [false, true]) func `a bank loses no deposit`(hasFaults: Bool) throws {
+  @Test(.slow, arguments: [false, true]) func `a bank loses no deposit`(hasFaults: Bool) throws {
     let report = try ServiceTrial(OrdinaryService(bank: 1, hasFaults: hasFaults)).run()
     #expect(report.requestCount > 2 * report.failureCount)
   }

@@ -2,8 +2,11 @@ import TestSupport
 import Testing
 
 @Suite(.computing) struct `The quick run` {
-  @Test func `compiles no file whose tests are all slow`() {
+  @Test func `compiles no file whose tests are all slow`() throws {
+    let manifest = try #require(SourceTree.file("Package.swift")).text
+    let longTests = try #require(manifest.firstMatch(of: /(?s)let longTests.*?\n\]/)).output
     for file in SourceTree.swiftFiles(under: "Tests") where file.text.hasWord(".slow") {
+      guard !longTests.contains("\"\(file.path.split(separator: "/")[1])\"") else { continue }
       let code = file.codeLines.joined(separator: "\n")
       let suites = code.split(separator: "@Suite").dropFirst().map { $0.prefix { $0 != "{" } }
       let tests = code.split(separator: "@Test").dropFirst()

@@ -123,7 +123,7 @@ import Testing
     #expect(chain.map { counts[$0] } == chain.map { _ in 30 })
   }
 
-  @Test func `refused state is downloaded once, and arrives when it fits`() throws {
+  @Test(.slow) func `refused state is downloaded once, and arrives when it fits`() throws {
     let simulation = try formed { $0.remoteStateLimit = 1 << 20 }
     for key in 0..<500 { try simulation.set(0, "\(key)", String(repeating: "x", count: 10_000)) }
     func sentSize() -> Int { simulation.sum(\.packetBytesOut) + simulation.sum(\.streamBytesOut) }
@@ -154,6 +154,7 @@ import Testing
   }
 
   @Test(
+    .slow,
     arguments: [[BlockedPath.outboundUDP], [.inboundUDP, .outboundUDP]],
     [130, 300, 380, 750]
   )
@@ -336,7 +337,7 @@ import Testing
   }
 
   /// Some of these readers are not among the writer's three observers.
-  @Test(arguments: 1...5)
+  @Test(.slow, arguments: 1...5)
   func `a reader gets a state that all others refuse from a member without UDP`(reader: Int) throws
   {
     let simulation = Simulation(seed: 1, checking: .limits)

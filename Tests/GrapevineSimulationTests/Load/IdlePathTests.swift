@@ -57,7 +57,7 @@ import Testing
     )
   }
 
-  @Test(arguments: [true, false], [500, 1_500])
+  @Test(.slow, arguments: [true, false], [500, 1_500])
   func `two members that write at the same pace share packets`(isWrite: Bool, offset: Int) throws {
     let counts = try [1, 2].map { writerCount in
       let simulation = try formed(6)
@@ -143,7 +143,7 @@ import Testing
     #expect(cluster.calls.count { !$0.isQuestion } < 4)
   }
 
-  @Test func `a broadcast of 1 MiB takes five round trips on a long path`() throws {
+  @Test(.slow) func `a broadcast of 1 MiB takes five round trips on a long path`() throws {
     let simulation = try formed(8)
     simulation.conditions.latency = .fixed(.milliseconds(10))
     var count: Int = 0

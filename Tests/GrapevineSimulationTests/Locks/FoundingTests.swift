@@ -26,7 +26,7 @@ import Testing
   }
 
   /// The agents either join after the founding, or are cut off before they hear of its result.
-  @Test(arguments: [1, 12])
+  @Test(.slow, arguments: [1, 12])
   func `the larger side founds no second roster when all voters are cut off`(earlyCount: Int) throws
   {
     let ring = try SimulatedRing(count: 0)

@@ -4,7 +4,7 @@ import GrapevineSimulation
 import Testing
 
 @Suite(.computing) struct HandOverTrialTests {
-  @Test(arguments: [false, true])
+  @Test(.slow, arguments: [false, true])
   func `a hand-over trial passes, and the same seed gives the same report`(usesMajority: Bool)
     throws
   {

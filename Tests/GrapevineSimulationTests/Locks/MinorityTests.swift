@@ -77,7 +77,7 @@ import Testing
 
 /// Tests whether a node with `stopsInMinority` counts as connected, and so is ready.
 @Suite(.computing) struct StopsInMinorityTests {
-  @Test(arguments: [3, 5, 9], [true, false])
+  @Test(.slow, arguments: [3, 5, 9], [true, false])
   func `a deaf or mute holder stops until it is back`(count: Int, isDeaf: Bool) throws {
     let ring = try SimulatedRing(count: count) {
       ($1.stopsInMinority, $1.minorityWait) = (true, .zero)

@@ -110,7 +110,7 @@ import Testing
     #expect(ring.epoch(at: 0) == epoch && ring.voters(at: 0) == [[0]])
   }
 
-  @Test(arguments: [1, 2], [0.1, 0.3, 0.5, 0.9])
+  @Test(.slow, arguments: [1, 2], [0.1, 0.3, 0.5, 0.9])
   func `a holder keeps its lock while newcomers crash in their first second`(
     count: Int,
     lifetime: Double
@@ -166,7 +166,7 @@ import Testing
     #expect(ring.epoch(at: 0) == epoch)
   }
 
-  @Test(arguments: [(25, 1), (0, 300), (10, 300)])
+  @Test(.slow, arguments: [(25, 1), (0, 300), (10, 300)])
   func `a holder keeps its lock on a bad network`(loss: UInt64, trip: Int) throws {
     let ring = try SimulatedRing(count: 3)
     try ring.claim(at: 0)
@@ -234,7 +234,9 @@ import Testing
     #expect(ring.epoch(at: last) ?? 0 > epoch)
   }
 
-  @Test func `a node that was cut off doesn't count out voters that have been replaced`() throws {
+  @Test(.slow) func `a node that was cut off doesn't count out voters that have been replaced`()
+    throws
+  {
     let ring = try SimulatedRing(count: 12)
     let voters = ring.voters(at: 0)[0]
     let others = (0..<12).filter { !voters.contains($0) }

@@ -42,7 +42,7 @@ import Testing
     for node in 1..<4 { #expect(routes(at: node) == [2]) }
   }
 
-  @Test func `an overloaded reader goes from one whole update to a later one`() throws {
+  @Test(.slow) func `an overloaded reader goes from one whole update to a later one`() throws {
     simulation.setBandwidth(3, bytesPerSecond: 50_000)
     var seen: Set<UInt8?> = []
     for round in 1...200 as ClosedRange<UInt8> {

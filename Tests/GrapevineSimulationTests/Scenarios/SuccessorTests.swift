@@ -94,7 +94,7 @@ import Testing
     #expect(!simulation.isMember(0) && simulation.isMember(1))
   }
 
-  @Test func `its join ends if the other process never leaves`() throws {
+  @Test(.slow) func `its join ends if the other process never leaves`() throws {
     try start(generation: 9, through: 0)
     var outcomes: [JoinOutcome] = []
     simulation.eventHandler = {

@@ -5,7 +5,7 @@ import GrapevineTrials
 import Testing
 
 /// Faults that must not get a live member declared down, or may do so only temporarily.
-@Suite(.computing) struct FalsePositiveTests {
+@Suite(.slow, .computing) struct FalsePositiveTests {
   @Test func `no member is declared down when each node has a one-way link failure`() throws {
     let count = Scale.nodeCount
     let (simulation, watch) = try Simulation.settled(count, seed: 1_31)

@@ -5,7 +5,7 @@ import GrapevineSimulation
 import Testing
 
 /// A member that any path reaches stays live, and a member that was cut off recovers.
-@Suite(.computing) struct FlapTests {
+@Suite(.slow, .computing) struct FlapTests {
   private static let minutes = Scale.pick(2, full: 30)
   private static let count = Scale.pick(11, full: 23)
 

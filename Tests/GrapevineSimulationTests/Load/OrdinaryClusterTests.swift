@@ -5,7 +5,7 @@ import GrapevineSimulation
 import Testing
 
 /// Tests the promise on delay, on links that are never full.
-@Suite(.computing) struct OrdinaryClusterTests {
+@Suite(.slow, .computing) struct OrdinaryClusterTests {
   @Test(arguments: OrdinaryCluster.Trouble.allCases, [(80, 0), (400, 0), (400, 20)])
   func `no member in trouble delays the others`(
     trouble: OrdinaryCluster.Trouble,

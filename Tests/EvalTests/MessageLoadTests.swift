@@ -6,7 +6,7 @@ import Testing
 @testable import GrapevineCommandLine
 @testable import eval
 
-@Suite(.inTurn, .serialized, .timeLimit(.minutes(2))) struct MessageLoadTests {
+@Suite(.slow, .inTurn, .serialized, .timeLimit(.minutes(2))) struct MessageLoadTests {
   private func measure(_ given: Options) async throws -> Outcome {
     let small = given.with { ($0.givenNodes, $0.interval) = (4, .milliseconds(100)) }
     return try await BlockingThread.run {

@@ -5,7 +5,7 @@ import GrapevineSimulation
 import Testing
 
 /// Tests that no kind of traffic starves another on a link of 1 Mbit/s.
-@Suite(.computing) struct FairnessTests {
+@Suite(.slow, .computing) struct FairnessTests {
   /// The thin link is the reader's, a writer's, or that of every member.
   @Test(arguments: [(3, 3..<4), (1, 3..<4), (1, 0..<1), (3, 0..<4)])
   func `a key that is overwritten all the time gets its turn`(

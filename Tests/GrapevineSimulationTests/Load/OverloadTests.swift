@@ -5,7 +5,7 @@ import GrapevineSimulation
 import Testing
 
 /// Tests flow control, on links of 1 Mbit/s with a queue of 200 ms.
-@Suite(.computing) struct OverloadTests {
+@Suite(.slow, .computing) struct OverloadTests {
   /// Returns a load in which each of six members receives `percent` of what its link carries.
   private static func load(percent: Int) -> WriteLoad {
     var load = WriteLoad()

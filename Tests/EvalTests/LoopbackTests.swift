@@ -8,7 +8,7 @@ import Testing
 @testable import eval
 
 /// Runs the scenarios on small clusters with real sockets.
-@Suite(.inTurn, .serialized, .timeLimit(.minutes(1))) struct LoopbackTests {
+@Suite(.slow, .inTurn, .serialized, .timeLimit(.minutes(1))) struct LoopbackTests {
   private func options(_ scenario: Scenario, nodes: Int) -> Options {
     var options = Options(scenario: scenario)
     options.network = .loopback

@@ -8,7 +8,7 @@ import Testing
 @testable import eval
 
 /// Not `.computing`: the child would wait in that queue to be reaped, and block all exit tests.
-@Suite(.timeLimit(.minutes(5))) struct TrapReportTests {
+@Suite(.slow, .timeLimit(.minutes(5))) struct TrapReportTests {
   @Test func `a trap prints the seed and its replay command before the process dies`()
     async throws
   {

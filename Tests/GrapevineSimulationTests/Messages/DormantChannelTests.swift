@@ -3,7 +3,7 @@ import GrapevineCore
 import GrapevineSimulation
 import Testing
 
-@Suite(.computing) struct DormantChannelTests {
+@Suite(.slow, .computing) struct DormantChannelTests {
   @Test func `A dormant channel resumes without a duplicate or a missed count`() throws {
     let cluster = try MessageCluster(3)
     try cluster.broadcast(["0", "1"])

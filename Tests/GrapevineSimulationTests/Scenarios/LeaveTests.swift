@@ -5,7 +5,7 @@ import GrapevineTrials
 import Testing
 
 /// Batches of nodes that join and then leave together.
-@Suite(.computing) struct LeaveTests {
+@Suite(.slow, .computing) struct LeaveTests {
   private static func report(of node: Int, _ simulation: Simulation) -> [MemberID]? {
     for observed in simulation.events(of: node) {
       if case .leaveFinished(_, let acknowledged) = observed.event { return acknowledged }
