@@ -160,11 +160,6 @@ let testSupport: [Target] = [
     ],
     path: "Tests/Support/NodeProcess"
   ),
-  .executableTarget(
-    name: "RingProcess",
-    dependencies: ["Grapevine"],
-    path: "Tests/Support/RingProcess"
-  ),
   .target(
     name: "FuzzTargets",
     dependencies: ["GrapevineCore", "GrapevineHashing", "GrapevineTrials"],

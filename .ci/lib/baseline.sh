@@ -1,7 +1,7 @@
 # The oldest commit whose programs and nodes must work with today's; see CONTRIBUTING.md.
 source .ci/lib/builds.sh
 
-baseline=d27e98da
+baseline=9b2bbed0
 baseline_source=$PWD/.build-compatibility/$baseline
 
 extract_baseline() {

@@ -17,15 +17,36 @@ once() {
   (
     flock 9
     [[ ! -e "$RUN/$*.done" ]] || exit 0
+    began=$SECONDS
     "$@" 9>&-
-    touch "$RUN/$*.done"
+    echo $((SECONDS - began)) >"$RUN/$*.done"
   ) 9>"$RUN/$*.lock"
 }
 
-# Where random runs begin, outside of the gate. `FRESH=N .ci/run STAGE` repeats them.
-draw_fresh_seed() {
-  fresh=${FRESH:-$(od -An -N4 -tu4 /dev/urandom | tr -d ' ')}
-  echo "FRESH=$fresh"
+# Starts a command in the background, with its output in a file. `wait_for_all` shows that.
+#
+# It suits scenes that mostly wait, each in a network of its own.
+beside() {
+  local output=$results/beside-${#running[@]}
+  echo "+ $*" >"$output"
+  # Without job control, the command would ignore SIGINT, which scenes send.
+  set -m
+  (time "$@") </dev/null >>"$output" 2>&1 &
+  set +m
+  running+=($!)
+}
+running=()
+TIMEFORMAT='took %0R s'
+
+# Waits for the commands that `beside` has started, and fails if any has failed.
+wait_for_all() {
+  local number failures=()
+  for number in "${!running[@]}"; do
+    wait "${running[number]}" || failures+=("failed: $(head -n 1 "$results/beside-$number")")
+    cat "$results/beside-$number"
+  done
+  running=()
+  ((${#failures[@]} == 0)) || fail "$(printf '%s\n' "${failures[@]}")"
 }
 
 fail() {

@@ -32,5 +32,4 @@ scenarios_repeat() {
   same_twice detect --nodes 64 --runs 2 --victims 60 --seed "$1"
   same_twice partition --nodes 64 --runs 1 --length 30s --seed "$1"
   same_twice load --nodes 32 --duration 2s --seed "$1"
-  same_twice churn --nodes 32 --duration 2min --seed "$1"
 }

@@ -3,13 +3,16 @@
 # - its script, the files of .ci/lib that it sources, and the scenes that it runs;
 # - the parts and paths in its line "# Reads:";
 # - every file that belongs to no part, such as Package.swift or a new module.
+#
+# A stage names the code that it is there to check, and not all that it links.
 
 # Each part is an extended regular expression for the start of a path.
 declare -A parts=(
   [everything]='.'
   [manual]='.*[.]md$|docs/images/'
   [examples]='docs/(examples|cart-service|hummingbird-node|kubernetes)/'
-  [library]='Sources/(CGrapevineLinux|Grapevine(Core|Foundation|HandOver|Hashing|Maps|Requests|Sharding|Simulation|Testing|Transport)?)/'
+  [engine]='Sources/Grapevine(Core|HandOver|Hashing|Maps|Requests|Sharding|Simulation)/'
+  [runtime]='Sources/(CGrapevineLinux|Grapevine(Foundation|Testing|Transport)?)/'
   [integrations]='Sources/Grapevine(Encryption|Etcd|GRPC|ServiceLifecycle|SwiftLog|SwiftMetrics|Tracing)/'
   [command]='Sources/(CGrapevineChild|Grapevine(Command|CommandLine|Encryption|Main))/'
   # eval also links the command, but no simulation calls it. A test of the architecture checks that.

@@ -1,7 +1,8 @@
-# Runs stages: those of the gate one by one, and then the others in two lanes.
+# Runs stages: those of the gate and the nightly ones one by one, and then the others in three lanes.
 #
-# Stages in real time mostly wait, and run one by one in the first lane. The second lane uses the
-# idle processors at the lowest priority: it makes their builds, and runs the other stages.
+# Stages in real time mostly wait, and run one by one in the first lane. The other two use the idle
+# processors at the lowest priority: they make its builds, and then run the remaining stages. One
+# such lane isn't enough, because an optimized build or a seed often uses only one processor.
 
 # Waits for other runs, because they use the same folders. Stages don't inherit the lock.
 lock_checkout() {
@@ -11,9 +12,9 @@ lock_checkout() {
 }
 
 run_stages() {
-  local stage checks=() in_real_time=() computing=()
+  local stage checks=() in_real_time=() reversed=() computing=()
   for stage; do
-    if [[ " ${gate[*]} " == *" $stage "* ]]; then
+    if [[ " ${gate[*]} ${nightly[*]} " == *" $stage "* ]]; then
       checks+=("$stage")
     elif grep -qx in_real_time ".ci/stages/$stage.sh"; then
       in_real_time+=("$stage")
@@ -28,7 +29,10 @@ run_stages() {
     start_lane run_each "${computing[@]}"
   else
     start_lane run_each "${in_real_time[@]}"
-    start_lane when_idle run_beside
+    start_lane when_idle build_and_compute "${in_real_time[@]}"
+    # From the other end, so that the two lanes wait for the same build only once.
+    mapfile -t reversed < <(printf '%s\n' "${in_real_time[@]}" | tac)
+    start_lane when_idle build_and_compute "${reversed[@]}"
   fi
   wait
 }
@@ -47,18 +51,21 @@ when_idle() {
   "$@"
 }
 
-run_beside() {
+# Makes the builds of the given stages, and then runs stages that only compute.
+build_and_compute() {
   local stage
-  for stage in "${in_real_time[@]}"; do
+  for stage; do
     # If this fails, the stage itself repeats the failure and shows it.
     ONLY_BUILD=1 bash ".ci/stages/$stage.sh" 8>&- >/dev/null 2>&1 || true
   done
   run_each "${computing[@]}"
 }
 
+# Runs each of the stages that no other lane has taken.
 run_each() {
   local stage began result log
   for stage; do
+    mkdir "$RUN/$stage.taken" 2>/dev/null || continue
     began=$SECONDS result=passed log=.build/ci/$stage/log
     mkdir -p "${log%/*}"
     if [[ -v is_quiet ]]; then

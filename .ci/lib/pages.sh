@@ -11,6 +11,17 @@ compiled() {
   }
 }
 
+# Every piece of Swift in the manual, and the programs of docs/examples. Those are copied, because
+# the baseline's have the same names.
+build_examples() {
+  .ci/snippets .build-consumer/package
+  compiled "the documentation" "${consumer[@]}" --scratch-path .build --build-tests
+  tested swift test --skip-build --disable-xctest "${consumer[@]}" --scratch-path .build
+  sed -n 's|^  "\([A-Za-z]*\)": ".*swift",$|.build/debug/\1|p' Tests/Consumer/Package.swift |
+    xargs install -Dt "$examples"
+}
+examples=$PWD/.build/ci/example-programs
+
 # The folders of the C modules that other packages bring.
 c_modules=()
 

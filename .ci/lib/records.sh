@@ -43,18 +43,16 @@ has_changed() {
   false
 }
 
-# Records the outcome $2 of the stage $1. A pass counts for later runs only at the usual sizes.
+# Records the outcome $2 of the stage $1.
 record() {
   echo "$2" >"$RUN/$1.outcome"
   hash_sources >>"$RUN/trees"
   if has_changed "$1"; then
     echo "=== $1 isn't recorded, because its inputs have changed during the run"
-  elif [[ $2 != passed* || -z ${SEEDS:-}${RUNS:-}${DURATION:-}${UPDATES:-}${TRANSPORTS:-} ]]; then
+  else
     mkdir -p "$records/$1"
     echo "$2" >"$(record_of "$1")"
     [[ $2 != passed* ]] || { echo "$SOURCES $revision" && describe_inputs "$1"; } >"$records/$1/last-pass"
-  else
-    echo "=== $1 isn't recorded, because SEEDS, RUNS, DURATION, UPDATES or TRANSPORTS is set"
   fi
 }
 
@@ -85,9 +83,13 @@ list_records() {
   ((count == $#))
 }
 
-# Prints how the stages ended, in this run or before it, and fails if any has failed.
+# Prints how long the builds took, and how the stages ended, in this run or before it. Fails if any
+# has failed.
 summarize() {
-  local stage outcome failed=()
+  local stage outcome build failed=()
+  for build in "$RUN"/build_*.done; do
+    [[ ! -e $build ]] || printf '%-28s took %4d s\n' "$(basename "$build" .done)" "$(<"$build")"
+  done
   hash_sources >>"$RUN/trees"
   for stage; do
     outcome=$(cat "$RUN/$stage.outcome" 2>/dev/null) || outcome="$(describe_record "$stage"), earlier"

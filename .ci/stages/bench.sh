@@ -1,7 +1,7 @@
 # Catches an operation that takes over 2 % more instructions or allocations than
 # eval/thresholds.json allows.
 #
-# Reads: library command eval thresholds
+# Reads: engine runtime command eval thresholds
 source .ci/lib/eval.sh
 
 # The check of the benchmark $1 must fail, and name it, where its threshold of $2 is 5 % lower.

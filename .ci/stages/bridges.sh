@@ -1,6 +1,6 @@
 # Catches faults of the traits for logs, metrics, traces and service groups.
 #
-# Reads: library integrations integration-tests
+# Reads: integrations integration-tests
 source .ci/lib/builds.sh
 
 once build_integrations

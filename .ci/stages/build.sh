@@ -1,6 +1,6 @@
 # Catches errors and warnings in what the README's test command builds.
 #
-# Reads: library integrations command eval tests
+# Reads: engine runtime integrations command eval tests
 source .ci/lib/builds.sh
 
 once build_debug

@@ -1,6 +1,6 @@
 # Catches commands in the documentation that fail.
 #
-# Reads: manual library command eval thresholds tests consumers checks
+# Reads: manual command eval thresholds tests consumers checks
 source .ci/lib/builds.sh
 
 needs_namespaces

@@ -1,7 +1,7 @@
 # Catches a change that breaks a program from the baseline's manual, or a cluster with the baseline's
 # nodes. The stage `traits` compiles the parts of that manual that need a trait.
 #
-# Reads: library command Tests/Consumer/ docs/examples/ Tests/GrapevineCoreTests/ Tests/Support/
+# Reads: engine runtime command Tests/Consumer/ docs/examples/ Tests/GrapevineCoreTests/ Tests/Support/
 source .ci/lib/pages.sh
 source .ci/lib/baseline.sh
 
@@ -34,24 +34,32 @@ build_baseline() {
 needs_lab
 once extract_baseline
 once build_slow
+once build_examples
 once build_consumers
 once its_programs_compile
 once its_packets_are_read
 once build_baseline
-once build_optimized Writers
+once build_release
 in_real_time
 
-timeout 120 Tests/Scenes/mixed-commands.sh "$results/commands"
-timeout 300 python3 -B Tests/Scenes/node-upgrade.py "$results"/commands/{old,new}
-timeout 300 python3 -B Tests/Scenes/lead-upgrade.py "$results"/commands/{old,new}
-timeout 300 "$old/Correspondent" first | timeout 300 "$consumers/Correspondent" second
-timeout 120 "$old/Sharder" first | timeout 120 "$consumers/Sharder" second
+# The old and the new form of the program $1 talk through a pipe.
+correspond() { timeout 300 "$old/$1" first | timeout 300 "$consumers/$1" second; }
+
+beside timeout 120 Tests/Scenes/mixed-commands.sh "$results/commands"
+beside timeout 300 python3 -B Tests/Scenes/node-upgrade.py "$results"/commands/{old,new}
+beside timeout 300 python3 -B Tests/Scenes/lead-upgrade.py "$results"/commands/{old,new}
+# Rolling updates: to the example, with a lock store of the program's own, and between cuts.
+beside timeout 600 Tests/Scenes/workers.sh "$old/Worker" "$examples/ShardWorker"
+beside env LOCKS="$(mktemp -dp "$results")" \
+  timeout 600 Tests/Scenes/workers.sh "$old/Worker" "$consumers/Worker"
+beside timeout 600 python3 -B Tests/Scenes/fencing.py "$consumers/Fenced" "$old/Fenced"
+wait_for_all
+
+# These keep the processors busy.
+correspond Correspondent
+correspond Sharder
 timeout 300 Tests/Scenes/mixed-cluster.sh "$old/Members" "$consumers/Members"
 for zones in '' zones; do
   in_own_network timeout 120 bash -c '"$0" old "$2" $3 & sleep 1; "$1" new "$2" $3 && wait $!' \
-    "$old/Writers" .build-static/release/Writers "$(mktemp -dp "$results")" "$zones"
+    "$old/Writers" "$optimized/Writers" "$(mktemp -dp "$results")" "$zones"
 done
-# Rolling updates: to the example, with a lock store of the program's own, and between cuts.
-timeout 600 Tests/Scenes/workers.sh "$old/Worker" "$consumers/ShardWorker"
-LOCKS=$(mktemp -dp "$results") timeout 600 Tests/Scenes/workers.sh "$old/Worker" "$consumers/Worker"
-timeout 600 python3 -B Tests/Scenes/fencing.py "$consumers/Fenced" "$old/Fenced"

@@ -1,7 +1,7 @@
 # Catches faults of the .deb and the tarball, in a minimal Debian without Swift, under real systemd.
 # It needs root.
 #
-# Reads: library command .ci/package .ci/packaging/ CHANGELOG.md docs/operations/install.md
+# Reads: command .ci/package .ci/packaging/ CHANGELOG.md docs/operations/install.md
 source .ci/lib/builds.sh
 
 system=.build-package/bookworm
@@ -25,9 +25,10 @@ needs dpkg-shlibdeps dpkg-dev
 needs debootstrap debootstrap
 needs systemd-nspawn systemd-container
 needs lintian lintian
+once build_release
 once build_packages
 in_real_time
-! readelf --version-info .build-package/release/grapevine |
+! readelf --version-info "$grapevine_program" |
   grep -E 'GLIBC_2\.(3[5-9]|[4-9][0-9])|GLIBCXX_3\.4\.[3-9][0-9]' ||
   fail "the program needs newer libraries than those of RHEL 9"
 lintian --allow-root --fail-on error "$results"/1/*.deb

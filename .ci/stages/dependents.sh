@@ -1,7 +1,7 @@
 # Catches what fails only in a package that depends on this one by its git URL: a target name that
 # clashes, a file that git ignores, or a package that a trait should not bring.
 #
-# Reads: library integrations docs/examples/first-program.swift
+# Reads: integrations docs/examples/first-program.swift
 source .ci/lib/dependent.sh
 
 # A package with only the trait $1 must resolve, and get the packages that follow and no other.

@@ -1,7 +1,7 @@
 # Catches broken links in the API reference, and public types that it doesn't list. It leaves the
 # site in .build/ci/docs/site. The stage `traits` checks the parts that need a trait.
 #
-# Reads: library integrations Sources/.*.md
+# Reads: engine runtime integrations Sources/.*.md
 source .ci/lib/pages.sh
 
 modules=(Grapevine{Foundation,Testing,Encryption,SwiftLog,SwiftMetrics,Tracing})

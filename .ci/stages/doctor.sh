@@ -1,20 +1,13 @@
 # Catches a fault on a real host that `grapevine doctor` misses, blames on another host or keeps
-# after its cure; and problems in a healthy cluster.
+# after its cure; and problems in a healthy cluster. The stage `scenes` tries the other faults.
 #
-# Reads: library command .ci/package
+# Reads: Sources/GrapevineCore/Services/Checkups/ Sources/Grapevine/Diagnostics/ command
 source .ci/lib/builds.sh
 
-scene=(python3 -B Tests/Scenes/doctor.py "$results/grapevine")
-
-build_encrypted() {
-  patience=3600 bounded .ci/package "$results" >"$results/built" 2>&1 || fail "$(tail "$results/built")"
-  install .build-package/release/grapevine "$results"
-}
-
 needs_lab
-needs dpkg-shlibdeps dpkg-dev
-once build_encrypted
+once build_release
 in_real_time
-bounded "${scene[@]}" crowd
-# The other scenes mostly wait, and the longest is the last.
-"${scene[@]}" | grep -vx crowd | tac | bounded xargs -n 1 -P 5 "${scene[@]}"
+for fault in blocked-tcp blocked-udp rejected-tcp small-mtu wrong-address missing-key other-label calm; do
+  beside env CALM=60 timeout 600 python3 -B Tests/Scenes/doctor.py "$grapevine_program" "$fault"
+done
+wait_for_all

@@ -1,17 +1,13 @@
-# Catches faults of the trait Encryption: in its ciphers, and in nodes and commands that use them.
+# Catches faults of the trait Encryption, and invalid memory accesses in it: in its ciphers, and in
+# nodes that use them. The stage `shell` tries the commands with a key.
 #
-# Reads: library command eval/Sealing/ Tests/GrapevineTests/ Tests/Support/
+# Reads: runtime Sources/GrapevineEncryption/ Tests/GrapevineTests/ Tests/Support/
 source .ci/lib/builds.sh
-
-build_encryption() {
-  build_some_tests encryption 'GrapevineTests GrapevineMain sealing' --traits Encryption \
-    -debug-info-format none
-}
 
 needs_namespaces
 needs openssl openssl
-once build_encryption
+once build_address
 in_real_time
-tested_slowly .build-encryption/debug/GrapevinePackageTests.xctest \
+# The stage `sanitizers` looks for leaks.
+ASAN_OPTIONS=detect_leaks=0 tested_slowly "$address_tests" \
   --filter 'EncryptionTests|SealTests|SealedStreamTests|[.]MessageTests|StatusPageTests'
-KEYED=1 timeout 600 Tests/Scenes/commands.sh .build-encryption/debug/grapevine

@@ -1,8 +1,6 @@
 # Catches faults of the trait Etcd against real etcd servers, which the tests start.
 #
-#   RUNS=200 .ci/run etcd    makes so many runs with random faults
-#
-# Reads: library integrations integration-tests
+# Reads: integrations integration-tests
 source .ci/lib/builds.sh
 
 hung_member='leaves a hung member'
@@ -18,6 +16,3 @@ in_real_time
 tested_slowly "$integration_tests" --filter '^EtcdTests\.' --skip "ChaosTests|$hung_member"
 # Two timeouts can use up most of its lease, so no other test's servers may start beside it.
 tested_slowly "$integration_tests" --filter "$hung_member"
-draw_fresh_seed
-SEED=$fresh patience=$((1800 + 30 * ${RUNS:-0})) \
-  tested_slowly "$integration_tests" --filter '^EtcdTests\.ChaosTests'

@@ -1,23 +1,16 @@
 # Catches faults of the trait GRPC and of the Hummingbird example, in real processes under mutual
-# TLS, also behind nginx.
+# TLS. The stage `scenes` adds nginx and accidents.
 #
-# Reads: library integrations integration-tests docs/examples/proxies/
+# Reads: integrations integration-tests
 source .ci/lib/builds.sh
 
-# The example's own package. With all traits it shares what has been compiled.
 build_hummingbird_node() {
-  local folder=.build-traits/hummingbird-node all
-  printf -v all '"%s", ' "${traits[@]}"
-  mkdir -p "$folder"
-  rm -f "$folder/Package.resolved"
-  ln -sfn "$PWD/docs/hummingbird-node/Sources" "$folder/Sources"
-  sed "s|\"../..\", traits: \[\"ServiceLifecycle\"\]|\"../package\", traits: [$all]|" \
-    docs/hummingbird-node/Package.swift >"$folder/Package.swift"
-  built --package-path "$folder" --scratch-path .build-traits "${lean[@]}" --product HummingbirdNode
+  copy_example hummingbird-node
+  built --package-path .build-traits/hummingbird-node --scratch-path .build-traits "${lean[@]}" \
+    --product HummingbirdNode
 }
 
 needs_lab
-needs nginx nginx-light
 needs openssl openssl
 needs curl curl
 needs /etc/ssl/certs/ca-certificates.crt ca-certificates
@@ -26,7 +19,6 @@ once build_hummingbird_node
 in_real_time
 
 tested_slowly "$integration_tests" --filter '^(GRPC|HummingbirdExample)Tests\.'
-timeout 600 Tests/Scenes/grpc-cluster.sh "$integrations/GRPCMember"
-PROXY=1 timeout 600 Tests/Scenes/grpc-cluster.sh "$integrations/GRPCMember"
-bounded python3 -B Tests/Scenes/grpc-faults.py "$integrations/GRPCNode"
-timeout 300 Tests/Scenes/hummingbird.sh "$integrations/HummingbirdNode"
+beside timeout 600 Tests/Scenes/grpc-cluster.sh "$integrations/GRPCMember"
+beside timeout 300 Tests/Scenes/hummingbird.sh "$integrations/HummingbirdNode"
+wait_for_all

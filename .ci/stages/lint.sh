@@ -1,6 +1,6 @@
 # Catches code that is not formatted, and mistakes in scripts.
 #
-# Reads: library integrations command eval tests consumers examples checks
+# Reads: engine runtime integrations command eval tests consumers examples checks
 source .ci/lib/common.sh
 
 swift format lint --strict --recursive --parallel Sources Tests eval Package.swift \

@@ -1,6 +1,6 @@
 # Catches checks that no longer notice a mistake: with each mutation of the engine, one must fail.
 #
-# Reads: library eval Tests/GrapevineCoreTests/ Tests/GrapevineSimulationTests/ Tests/Support/
+# Reads: engine eval Tests/GrapevineCoreTests/ Tests/GrapevineSimulationTests/ Tests/Support/
 source .ci/lib/builds.sh
 
 program=.build-mutable/release/eval

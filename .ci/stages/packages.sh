@@ -1,6 +1,6 @@
 # Catches a default build that fetches a package, and targets that leak to dependent packages.
 #
-# Reads: library integrations command eval tests docs/examples/first-program.swift
+# Reads: engine runtime integrations command eval tests docs/examples/first-program.swift
 source .ci/lib/dependent.sh
 
 swift package show-dependencies | grep 'No external dependencies found'

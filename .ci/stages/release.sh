@@ -1,7 +1,7 @@
 # Catches errors and warnings in the optimized build, programs that need Swift's libraries or
 # Foundation at run time, and a command grapevine that fails when it is installed alone.
 #
-# Reads: library command eval
+# Reads: runtime command eval
 source .ci/lib/builds.sh
 
 # A copy of grapevine, alone in its folder, runs a node and asks it.

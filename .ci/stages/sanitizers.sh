@@ -1,16 +1,11 @@
 # Catches data races, invalid memory accesses and leaks, in nodes, in the transport and under attack.
 # The core and the sharding have no unsafe expression, so the fuzzers' saved inputs suffice for them.
 #
-# Reads: library integrations Tests/Fuzz Tests/GrapevineHashingTests/ Tests/GrapevineTestingTests/
-# Reads: eval/Trials/ Tests/GrapevineTransportTests/ Tests/GrapevineTests/ Tests/Support/
+# Reads: runtime Sources/GrapevineHashing/ Tests/Fuzz Tests/GrapevineHashingTests/ Tests/GrapevineTestingTests/
+# Reads: Tests/GrapevineTransportTests/ Tests/GrapevineTests/ Tests/Support/
 source .ci/lib/builds.sh
 
-build_address() {
-  build_some_tests address \
-    'FuzzTests GrapevineHashingTests GrapevineTests GrapevineTestingTests GrapevineTransportTests' \
-    --sanitize=address
-}
-build_thread() { build_some_tests thread 'GrapevineTests GrapevineTransportTests' --sanitize=thread; }
+build_thread() { build_sanitized thread 'GrapevineTests GrapevineTransportTests'; }
 
 needs_namespaces
 needs nft nftables
@@ -21,16 +16,15 @@ once build_address
 once build_thread
 in_real_time
 
-tests=.build-address/debug/GrapevinePackageTests.xctest
 # The sanitizer can't see that a live object owns the table of its weak references. A leaked object
 # is still reported itself.
 echo leak:formWeakReference >"$results/suppressions"
 export LSAN_OPTIONS=suppressions=$PWD/$results/suppressions
-tested_slowly "$tests" --filter '^(FuzzTests|GrapevineHashingTests)\.'
+tested_slowly "$address_tests" --filter '^(FuzzTests|GrapevineHashingTests)\.'
 # Only the core reads lies and known weaknesses. Tests with time limits run one by one.
 in_memory='Dialer|FailureReport|Leader|ManyViews|Scope|ShardedService|Starting|Stopping'
 in_memory+='|TypedMessage|UnwatchedKeys|View|Zone'
-tested_slowly "$tests" --no-parallel \
+tested_slowly "$address_tests" --no-parallel \
   --filter "^Grapevine(Transport|Testing)Tests\.|^GrapevineTests\.(Hostile|$in_memory)Tests" \
   --skip "$unsanitized|HostileTests/(Lies|KnownWeaknesses)"
 

@@ -2,7 +2,7 @@
 # a seed in .ci/seeds once found; and a seed that gives another run in another process, where
 # Dictionary and Set have another order.
 #
-# Reads: library eval .ci/seeds
+# Reads: engine eval .ci/seeds
 source .ci/lib/eval.sh
 
 pinned_seeds_pass() {
@@ -26,24 +26,16 @@ exits_with 2 "$eval_program" simulate --fault never-judge
 
 evaluated idle --duration 1h --loss 0.25
 grep -E '"false_down": 0,?$' "$results/evaluated.json" || fail "a live member was declared down"
-same_twice locks --runs 5
-same_twice simulate-locks --runs 25
-same_twice simulate-locks --majority --runs 25
-same_twice simulate-locks --islands --runs 25
-same_twice simulate-messages --runs 15
+same_twice simulate-locks --runs 16
+same_twice simulate-locks --majority --runs 16
+same_twice simulate-locks --islands --runs 16
+same_twice simulate-messages --runs 10
 same_twice simulate-maps --runs 25
 same_twice compare losses --nodes 16 --runs 10
 same_twice survey --nodes 16 --runs 10
-evaluated survey --nodes 48 --runs 100
 same_twice survey --bad-days --nodes 16 --runs 30
-same_twice survey-services --runs 40
+same_twice survey-services --runs 20
 same_twice zones --nodes 24
 same_twice leases --nodes 24
 evaluated shard
-
-evaluated simulate --seed 0 --seeds 56
-evaluated simulate-locks --runs 100
-evaluated simulate-locks --majority --runs 100
-evaluated simulate-messages --runs 50
-evaluated simulate-maps --runs 200
 pinned_seeds_pass

@@ -1,7 +1,7 @@
 # Catches faults of the command as real processes: its control socket, the manual's proxy recipes,
 # and processes that `grapevine lead` leaves behind. It needs root, to act as other users.
 #
-# Reads: library command docs/operations/daemon.md docs/examples/proxies/
+# Reads: runtime command docs/operations/daemon.md docs/examples/proxies/
 source .ci/lib/builds.sh
 
 needs_lab
@@ -13,9 +13,10 @@ needs strace strace
 needs zsh zsh
 once build_release
 in_real_time
-timeout 600 Tests/Scenes/commands.sh "$grapevine_program"
-timeout 600 python3 -B Tests/Scenes/lead.py "$grapevine_program"
-bounded python3 -B Tests/Scenes/daemon.py "$grapevine_program"
-bounded python3 -B Tests/Scenes/trouble.py "$grapevine_program"
-bounded python3 -B Tests/Scenes/strangers.py "$grapevine_program"
-bounded python3 -B Tests/Scenes/recipe.py "$grapevine_program"
+beside timeout 600 Tests/Scenes/commands.sh "$grapevine_program"
+beside env KEYED=1 timeout 600 Tests/Scenes/commands.sh "$grapevine_program"
+for scene in Tests/Scenes/lead.py Tests/Scenes/daemon.py Tests/Scenes/trouble.py \
+  Tests/Scenes/strangers.py Tests/Scenes/recipe.py; do
+  beside bounded python3 -B "$scene" "$grapevine_program"
+done
+wait_for_all

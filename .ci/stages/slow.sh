@@ -1,7 +1,7 @@
 # Catches what the tests find that the quick run leaves out: broken links in real networks, paused
 # and killed processes, time limits, the long scenarios of eval, and hostile peers.
 #
-# Reads: library integrations command eval thresholds tests
+# Reads: engine runtime integrations command eval thresholds tests
 source .ci/lib/builds.sh
 
 needs_namespaces

@@ -1,7 +1,7 @@
 # Catches Swift in the documentation of the traits that doesn't compile, also in the baseline's, and
 # broken links in their API reference.
 #
-# Reads: manual library command integrations integration-tests Tests/Consumer/ docs/examples/ .ci/snippets
+# Reads: manual runtime integrations integration-tests Tests/Consumer/ docs/examples/ .ci/snippets
 source .ci/lib/pages.sh
 source .ci/lib/baseline.sh
 

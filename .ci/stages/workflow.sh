@@ -25,9 +25,8 @@ git archive "$SOURCES" | tar -x -C "$copy"
 cd "$copy"
 git add --all
 git -c user.name=CI -c user.email=ci@example.org commit --quiet --no-gpg-sign --message Sources
-unset SEEDS RUNS DURATION UPDATES TRANSPORTS
 open_records
-stages=$(basename -s .sh .ci/stages/* | xargs)
+stages=$({ .ci/run status || true; } | sed '$d' | cut -d ' ' -f 1 | xargs)
 for stage in $stages; do record "$stage" passed; done
 .ci/run status | tail -n 1
 
@@ -44,15 +43,17 @@ outdates() {
   git restore . && git clean --quiet -df
 }
 
-simulations='seeds engine mutations explore'
-outdates docs/guides/locks.md 'test examples commands traits' "$simulations build slow shell"
+simulations='seeds engine mutations'
+integrations='kubernetes debian browser etcd grpc bridges'
+outdates docs/guides/locks.md 'test snippets commands traits' "$simulations build slow shell"
 outdates CHANGELOG.md 'test debian' "$simulations compatibility"
 outdates Sources/GrapevineMain/main.c 'build test shell leaders debian' "$simulations"
-outdates Sources/GrapevineCore/Engine/Engine.swift "$simulations build shell etcd" 'vectors'
-outdates Tests/Scenes/support/lab.py 'leaders congestion' "$simulations"
+outdates Sources/GrapevineCore/Engine/Engine.swift "$simulations build leaders" "$integrations sanitizers"
+outdates Sources/Grapevine/Node.swift 'build slow sanitizers shell' "$simulations $integrations"
+outdates Tests/Scenes/support/lab.py 'leaders doctor' "$simulations"
 outdates Sources/NewModule/File.swift "$stages" ''
 
-sed -i 's/^# Reads: library/# Reads: libary/' .ci/stages/seeds.sh
+sed -i 's/^# Reads: engine/# Reads: enigne/' .ci/stages/seeds.sh
 results=$RUN exits_with 2 .ci/run status
 git restore .
 

@@ -16,18 +16,22 @@ jobs:
       matrix:
         # Stages that share a build share a job. The stage `workflow` checks that none is missing.
         include:
-          - name: gate
-            stages: lint build test packages vectors examples docs suites
-          - name: simulations
-            stages: release seeds commands model
-          - name: slow tests
-            stages: slow compatibility workflow
+          - name: gate and slow tests
+            stages: lint build test packages vectors snippets docs suites examples slow workflow
           - name: optimized programs
-            stages: congestion loopback peers shell leaders browser bench explore
+            stages: release seeds commands shell leaders browser prometheus doctor debian bench
           - name: mutations and sanitizers
-            stages: engine mutations fuzz sanitizers
-          - name: traits
-            stages: encryption traits bridges etcd grpc versions dependents services sql debian doctor
+            stages: engine mutations model encryption sanitizers
+          - name: other packages
+            stages: compatibility traits bridges etcd grpc services sql versions dependents
+          - name: explore
+            stages: explore
+          - name: fuzz and speed
+            stages: fuzz speed
+          - name: chaos
+            stages: chaos
+          - name: scenes
+            stages: scenes
     runs-on: ubuntu-latest
     timeout-minutes: 180
     container:

@@ -17,7 +17,6 @@ let programs = [
   "FirstProgram": "first-program.swift",
   "LeaderElection": "leader-election.swift",
   "MemberWatcher": "member-watcher.swift",
-  "Pod": "pod.swift",
   "Presence": "presence.swift",
   "RateLimiter": "rate-limiter.swift",
   "RollingCommand": "rolling-command.swift",
@@ -27,21 +26,19 @@ let programs = [
   "WorkSharding": "work-sharding.swift",
 ]
 
-// Only the pod needs a trait, and with it another package.
-let buildsPod = Context.environment["POD"] != nil
+// The pod needs a trait, and with it another package. The stage `kubernetes` builds it.
+let others = ["pod.swift", "three-terminals.sh"]
 
 let package = Package(
   name: "Consumer",
-  dependencies: [
-    .package(name: "Grapevine", path: "../..", traits: buildsPod ? ["Encryption"] : [])
-  ],
-  targets: programs.filter { ($0.key == "Pod") == buildsPod }.map { name, file in
+  dependencies: [.package(name: "Grapevine", path: "../..")],
+  targets: programs.map { name, file in
     .executableTarget(
       name: name,
-      dependencies: ["Grapevine", buildsPod ? "GrapevineEncryption" : "GrapevineFoundation"]
+      dependencies: ["Grapevine", "GrapevineFoundation"]
         .map { .product(name: $0, package: "Grapevine") },
       path: "Examples",
-      exclude: ["three-terminals.sh"] + programs.values.filter { $0 != file },
+      exclude: others + programs.values.filter { $0 != file },
       sources: [file],
       swiftSettings: settings + [.treatAllWarnings(as: .error)]
     )

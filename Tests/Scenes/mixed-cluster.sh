@@ -45,7 +45,7 @@ start() {
 start 0 old "$half" seed
 start 1 new "$half"
 for ((crash = 0; crash < crashes; crash++)); do start $((crash % 2)) "victim$crash" 1; done
-# The old nodes want eight gaps between heartbeats before they trust a rhythm.
+# Observers need several heartbeats to learn their rhythm.
 sleep 15
 
 for ((crash = 0; crash < crashes; crash++)); do

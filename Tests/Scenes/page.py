@@ -2,7 +2,7 @@
 
     page.py PROGRAMS PICTURES
 
-PROGRAMS is the folder with grapevine and RingProcess. It needs the ports from 7000 on.
+PROGRAMS is the folder with grapevine and RingWorker. It needs the ports from 7000 on.
 """
 
 import pathlib
@@ -94,7 +94,7 @@ def majority(browser):
 
 
 def hand_over(browser):
-    workers = [start("RingProcess", f"worker-{number}", str(7100 + number), "7101", "4096",
+    workers = [start("RingWorker", f"worker-{number}", str(7100 + number), "7101", "4096",
                      port=7100 + number) for number in range(1, 21)]
     browser.open("http://127.0.0.1:7101/")
     browser.wait("#state", "20 live")

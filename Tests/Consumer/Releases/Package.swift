@@ -4,9 +4,10 @@ import PackageDescription
 // Programs that the stages run as real processes. `.ci/run compatibility` also builds most of them
 // against the baseline, whose folder it names in GRAPEVINE.
 let programs = [
-  "Correspondent", "Fenced", "Flooder", "Members", "Sharder", "Worker", "Writers", "Zoned",
+  "Correspondent", "Fenced", "Flooder", "Members", "RingWorker", "Sharder", "Worker", "Writers",
+  "Zoned",
 ]
-let files = programs.map { $0.lowercased() + ".swift" }
+let files: [String] = programs.map { $0.prefix(1).lowercased() + $0.dropFirst() + ".swift" }
 
 let package = Package(
   name: "Releases",

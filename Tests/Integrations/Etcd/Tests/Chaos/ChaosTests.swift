@@ -102,7 +102,7 @@ import Testing
       if environment["VERBOSE"] != nil { print("seed \(seed): \(history.lockCount) locks") }
       return history
     } catch {
-      Issue.record("\(error)\nafter \(faults)\nFRESH=\(seed) RUNS=1 .ci/run etcd")
+      Issue.record("\(error)\nafter \(faults)\nwith SEED=\(seed)")
       return History()
     }
   }

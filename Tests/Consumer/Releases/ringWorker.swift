@@ -1,6 +1,6 @@
 import Grapevine
 
-// RingProcess NAME PORT SEED KEYS: serves that many keys of the ring "shards", with a status page.
+// RingWorker NAME PORT SEED KEYS: serves that many keys of the ring "shards", with a status page.
 // One key is HTML. Work takes four seconds to stop, so that a hand-over can be watched.
 let arguments = CommandLine.arguments
 var configuration = Node.Configuration(
