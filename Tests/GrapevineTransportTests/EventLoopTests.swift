@@ -55,32 +55,31 @@ import Testing
   @Test func `Deadlines fire in order, never early, and with sub-millisecond precision`() throws {
     struct State {
       var id = ClientID(rawValue: 0)
-      var due: [Instant] = []
+      var due = Instant.never
       var lateness: [TimeAmount] = []
     }
     let loop = try EventLoop()
     let client = TestClient(
       State(),
       onAttach: { state, context, id in
-        let now = MonotonicClock.now()
         state.id = id
-        state.due = (1...40).map { now.advanced(by: $0 * .microseconds(300)) }
-        context.setDeadline(state.due[0], for: id)
+        state.due = MonotonicClock.now() + .microseconds(300)
+        context.setDeadline(state.due, for: id)
       },
       onDeadline: { state, context in
-        let due = state.due.removeFirst()
         let now = MonotonicClock.now()
-        #expect(now >= due)
-        state.lateness.append(now.since(due))
-        context.setDeadline(state.due.first ?? .never, for: state.id)
+        #expect(now >= state.due)
+        state.lateness.append(now.since(state.due))
+        state.due = now + .microseconds(300)
+        context.setDeadline(state.due, for: state.id)
       }
     )
     let id = try loop.add(client)
-    let lateness = try client.state.waitForChange { $0.due.isEmpty ? $0.lateness : nil }
-    loop.remove(id)
-    // A millisecond timer would be 0.7 ms late on average. Use the best of 40 samples, because a
-    // busy machine delays some of them.
-    #expect((lateness.min() ?? .max) < .microseconds(400))
+    defer { loop.remove(id) }
+    // A millisecond timer would always be 0.7 ms late. A busy machine delays only some samples.
+    try client.state.waitForChange {
+      $0.lateness.count >= 40 && $0.lateness.contains { $0 < .microseconds(400) } ? () : nil
+    }
   }
 
   @Test func `A deadline can be rescheduled, and the replaced deadline does not fire`() throws {

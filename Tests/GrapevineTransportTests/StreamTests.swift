@@ -91,7 +91,8 @@ import Testing
     let loop = try EventLoop()
     let listener = try backend.listen()
     let connection = try backend.connect(to: listener.boundEndpoint)
-    let sent = (0..<2 << 20).map { UInt8(truncatingIfNeeded: $0 ^ $0 >> 8) }
+    var sent = (0..<1 << 16).map { UInt8(truncatingIfNeeded: $0 ^ $0 >> 8) }
+    while sent.count < 2 << 20 { sent += sent }
     for start in stride(from: 0, to: sent.count, by: 50_000) {
       connection.enqueue(Array(sent[start..<min(start + 50_000, sent.count)]))
     }
@@ -103,8 +104,8 @@ import Testing
     far.isEcho = true
     let echo = makeEnd(far)
     let echoID = try loop.add(echo)
-    let received = try client.state.waitForChange {
-      $0.received.count >= sent.count ? $0.received : nil
+    let received = try client.state.waitForChange { [size = sent.count] in
+      $0.received.count >= size ? $0.received : nil
     }
     #expect(received == sent)
     loop.remove(clientID)

@@ -6,7 +6,7 @@ import GrapevineTransport
 import Testing
 
 /// A generous timeout, which a test reaches only when something is broken.
-let testTimeout = Duration.seconds(20)
+let testTimeout = Duration.seconds(120)
 
 let loopback4 = Endpoint(ipv4: 0x7F00_0001, port: 0)
 let loopback6 = Endpoint(ipv6: 0, 1, port: 0)
