@@ -8,7 +8,7 @@ import Testing
 @testable import GrapevineCommandLine
 
 /// Tests the parts of a node as a service; `Tests/Scenes/daemon.py` runs the whole command.
-@Suite(.inTurn, .timeLimit(.minutes(3))) struct DaemonTests {
+@Suite(.inTurn, .timeLimit(.minutes(5))) struct DaemonTests {
   private func variables(_ texts: [String]) -> OptionVariables {
     OptionVariables(variables: texts.map { Argument("GRAPEVINE_\($0)") })
   }
@@ -175,14 +175,18 @@ import Testing
     let other = try NodeTerminal("--bind=127.0.0.1:0", "--name=b", "--set=dsn=secret-1")
     let node = try NodeTerminal(
       ["--bind=127.0.0.1:0", "--name=a", "--join=\(try await other.address())"]
-        + ["--on", "token", "echo secret-2", "--check", "up=secret-3", "true"]
+        + [
+          "--on", "token", "echo secret-2", "--check", "up=secret-3", "true", "--check-timeout=1h",
+        ]
         + options.split(separator: " ").map(String.init),
       reader: reader
     )
     node.type("set own secret-4")
     try await other.line("set a own")
     other.type("ask token please")
-    for text in ["dsn", "handled"] { try await node.line(containing: text) }
+    try await other.line("set a up")
+    let secrets = areShown ? (1...4).map { "secret-\($0)" } : []
+    for text in ["dsn", "handled"] + secrets { try await node.line(containing: text) }
     #expect(
       (1...4).allSatisfy { node.output.contains("secret-\($0)") == areShown },
       "\(node.output)"

@@ -1,3 +1,4 @@
+import TestSupport
 import GrapevineCore
 import Testing
 
@@ -85,7 +86,7 @@ import Testing
     #expect(lines.finish() == nil)
   }
 
-  @Test func `a line at the length limit is accepted, and a longer one is rejected`() {
+  @Test(.slow) func `a line at the length limit is accepted, and a longer one is rejected`() {
     let longest = [UInt8](repeating: 120, count: InputLines.limit)
     var lines = InputLines()
     #expect(lines.consume(longest[...] + [10]) == [.complete(longest)])

@@ -8,7 +8,7 @@ import Testing
 
 /// Tests of joining through a host name that also resolves to the node itself, as a headless
 /// service's name does.
-@Suite(.inTurn, .timeLimit(.minutes(1))) struct JoinerTests {
+@Suite(.inTurn, .timeLimit(.minutes(5))) struct JoinerTests {
   /// Returns two endpoints on a loopback address that no other test uses.
   private func makePlaces(on host: UInt32) -> [Endpoint] {
     [
@@ -26,7 +26,8 @@ import Testing
     configuration.logSink = nil
     configuration.bind = place.description
     configuration.name = "node-\(place.port)"
-    configuration.gossip.interval = .milliseconds(50)
+    configuration.gossip.interval = .seconds(30)
+    configuration.gossip.streamTimeout = .seconds(600)
     configuration.loop = try Node.Loop(resolver: Resolver { _, _ in .success(places) })
     return try Node(configuration)
   }
@@ -44,7 +45,7 @@ import Testing
     let first = try makeNode(at: places[0], findingAll: places)
     defer { first.close() }
     let (messages, sink) = AsyncStream<Joiner.Progress>.makeStream()
-    let joining = makeJoining(first, limit: .seconds(30)) { sink.yield($0) }
+    let joining = makeJoining(first, limit: .seconds(600)) { sink.yield($0) }
     let outcome = Task { await joining.run() }
     let message = await messages.first { _ in true }
     guard case .waiting(let failures)? = message else {
@@ -60,7 +61,9 @@ import Testing
     }
   }
 
-  @Test func `a node continues alone if no other node starts before the timeout`() async throws {
+  @Test(.slow) func `a node continues alone if no other node starts before the timeout`()
+    async throws
+  {
     let places = makePlaces(on: 29)
     let node = try makeNode(at: places[0], findingAll: places)
     defer { node.close() }

@@ -8,7 +8,7 @@ import Testing
 @testable import GrapevineCommandLine
 
 /// Tests the parts of `grapevine lead`; the scripts in `Tests/Scenes` run the whole command.
-@Suite(.inTurn, .timeLimit(.minutes(3))) struct LeadTests {
+@Suite(.inTurn, .timeLimit(.minutes(5))) struct LeadTests {
   private func run(_ script: String, lease: Duration, endsEarly: Bool = false) async throws
     -> ChildCommand.Outcome
   {

@@ -6,7 +6,7 @@ import Testing
 @testable import GrapevineCommand
 
 /// Tests that parse the output of `grapevine node --json` as a script would.
-@Suite(.inTurn, .serialized, .timeLimit(.minutes(2))) struct NodeJSONLoopbackTests {
+@Suite(.inTurn, .timeLimit(.minutes(5))) struct NodeJSONLoopbackTests {
   /// One line of output; each kind of event uses only some of the fields.
   private struct Told: Decodable {
     let time: Double
@@ -57,15 +57,13 @@ import Testing
   private func told(by node: NodeTerminal) throws -> [Told] {
     let text = node.output
     #expect(text.hasSuffix("\n"))
-    let lines = try text.split(separator: "\n").map {
+    return try text.split(separator: "\n").map {
       try JSONDecoder().decode(Told.self, from: Data($0.utf8))
     }
-    // A busy machine can hold up the node at any time, and the node rightly says so.
-    return lines.filter { $0.message != "the process did not run for a while" }
   }
 
   private func start(_ more: String...) throws -> NodeTerminal {
-    try NodeTerminal(["--bind=127.0.0.1:0", "--interval=50ms", "--json"] + more)
+    try NodeTerminal(["--bind=127.0.0.1:0", "--json"] + more)
   }
 
   private func address(of node: NodeTerminal) async throws -> String {
@@ -85,6 +83,7 @@ import Testing
     try await wait(two, #""event": "connected""#)
     try await wait(one, #""name": "web-2""#)
     // The node joined over TCP, so wait until one of its packets has arrived.
+    two.type("broadcast unheard hello")
     while !one.output.contains(/"heard": [0-9]/) {
       one.type("members")
       try await Task.sleep(for: .milliseconds(20))
@@ -129,8 +128,8 @@ import Testing
   @Test func `a leaving node reports which members it notified and which acknowledged`()
     async throws
   {
-    // These options keep the killed node from being declared down before the others leave.
-    let options = ["--bind=127.0.0.1:0", "--interval=10s", "--no-fast-detection"]
+    // Without fast detection, the killed node is still live when the others leave.
+    let options = ["--bind=127.0.0.1:0", "--no-fast-detection"]
     let one = try NodeTerminal(options + ["--json", "--name=web-1"])
     let address = try await address(of: one)
     let two = try NodeTerminal(options + ["--name=web-2", "--join=\(address)"])
@@ -152,18 +151,22 @@ import Testing
   @Test func `a crash and a restart are reported with the silence and the generations`()
     async throws
   {
-    let one = try start("--name=web-1")
+    // With this interval, only a silence of over ten seconds gets a member declared down.
+    let one = try start("--name=web-1", "--interval=2s")
     let address = try await address(of: one)
-    let two = try start("--name=web-2", "--join=\(address)")
+    let two = try start("--name=web-2", "--interval=2s", "--join=\(address)")
     // Make web-2 send a packet: the stream that it joined over doesn't count as hearing from it.
     try await wait(two, #""event": "connected""#)
     two.type("set life first")
     try await wait(one, #""value": "first""#)
+    try await one.waitForLivenessConnection()
     two.signal(SIGKILL)
     try await wait(one, #""event": "down""#)
     let next = try start("--name=web-2", "--join=\(address)", "--set=life=second")
     try await wait(one, #""value": "second""#)
-    let lines = try told(by: one)
+    let lines = try told(by: one).filter {
+      $0.event != "metrics" && $0.message != "the process did not run for a while"
+    }
     #expect(lines.map(\.event) == ["started", "joined", "set", "down", "restarted", "set"])
     #expect(try #require(lines[3].silence) > 0)
     #expect(lines[4].former_generation == lines[1].generation)

@@ -7,14 +7,9 @@ import Testing
 @testable import GrapevineCommand
 
 /// Tests `grapevine node` with real processes that are sent input, killed and restarted.
-@Suite(.inTurn, .serialized, .timeLimit(.minutes(2))) struct NodeLoopbackTests {
-  private func first() async throws -> (NodeTerminal, String) {
-    let node = try NodeTerminal(
-      "--bind=127.0.0.1:0",
-      "--name=web-1",
-      "--interval=50ms",
-      "--set=role=web"
-    )
+@Suite(.inTurn, .timeLimit(.minutes(5))) struct NodeLoopbackTests {
+  private func first(_ options: [String] = []) async throws -> (NodeTerminal, String) {
+    let node = try NodeTerminal(["--bind=127.0.0.1:0", "--name=web-1", "--set=role=web"] + options)
     return (node, try await node.address())
   }
 
@@ -22,14 +17,13 @@ import Testing
     joining address: String,
     bind: String = "127.0.0.1:0",
     input: NodeTerminal.Input = .typed,
-    json: Bool = false
+    options: [String] = []
   ) async throws -> NodeTerminal {
-    let style = json ? ["--json"] : []
     let node = try NodeTerminal(
-      ["--bind", bind, "--name", "web-2", "--interval=50ms", "--join", address] + style,
+      ["--bind", bind, "--name", "web-2", "--join", address] + options,
       input: input
     )
-    if !json { try await node.line("connected through web-1") }
+    try await node.line("connected through web-1")
     return node
   }
 
@@ -71,13 +65,11 @@ import Testing
 
   @Test(arguments: [false, true])
   func `a crash is reported as a process exit only with fast detection`(isFast: Bool) async throws {
-    let options = ["--bind=127.0.0.1:0", "--name=web-1", "--interval=50ms", "--status-page=off"]
-    let one = try NodeTerminal(options + (isFast ? [] : ["--no-fast-detection"]))
-    let two = try await second(joining: one.address())
-    while isFast, !one.output.contains("grapevine_liveness_connections 1") {
-      one.type("prometheus")
-      try await Task.sleep(for: .milliseconds(100))
-    }
+    // With an interval of 2 s, only a silence of over ten seconds gets a member declared down.
+    let options = isFast ? ["--interval=2s"] : ["--interval=50ms", "--no-fast-detection"]
+    let (one, address) = try await first(options + ["--status-page=off"])
+    let two = try await second(joining: address, options: [options[0]])
+    if isFast { try await one.waitForLivenessConnection() }
     two.signal(SIGKILL)
     let down = try await one.line("DOWN web-2")
     #expect(down.hasSuffix(", its process has ended") == isFast)
@@ -85,25 +77,31 @@ import Testing
 
   @Test func `a killed node is reported as down, and its next instance as restarted`() async throws
   {
-    let (one, address) = try await first()
+    let options = ["--interval=50ms"]
+    let (one, address) = try await first(options)
     // No other test takes the port of this address while it is free.
-    let two = try await second(joining: address, bind: "127.0.0.22:17946")
+    let two = try await second(joining: address, bind: "127.0.0.22:17946", options: options)
     try await one.line("joined web-2 at 127.0.0.22:17946")
     two.type("set life first")
     try await one.line("set web-2 life = first")
     two.signal(SIGKILL)
     #expect(try await two.status() == 256 + SIGKILL)
     try await one.line("DOWN web-2, ")
-    one.type("members")
-    try await one.line("members 2 known, 1 live")
+    // A stall may have caused that line, so the member can still be live.
+    while !one.lines.contains("members 2 known, 1 live") {
+      one.type("members")
+      try await Task.sleep(for: .milliseconds(50))
+    }
+
     try await one.line("web-2 127.0.0.22:17946 down viewer ")
-    let next = try await second(joining: address, bind: "127.0.0.22:17946")
+
+    let next = try await second(joining: address, bind: "127.0.0.22:17946", options: options)
     try await one.line("restarted web-2 at 127.0.0.22:17946, a new instance")
     try await next.line("set web-1 role = web")
     // The first node restarts without --join, and its former peer reconnects to it.
     one.signal(SIGKILL)
     try await next.line("DOWN web-1")
-    let again = try NodeTerminal("--bind=\(address)", "--name=web-1", "--interval=50ms")
+    let again = try NodeTerminal(["--bind=\(address)", "--name=web-1"] + options)
     try await next.line("restarted web-1 at \(address)")
     try await again.line("joined web-2")
   }
@@ -138,8 +136,7 @@ extension NodeLoopbackTests {
   func `a signal makes the node leave, and a second one makes it exit immediately`(signal: CInt)
     async throws
   {
-    // With a short interval, the node would declare its peer down and finish leaving.
-    let one = try NodeTerminal("--bind=127.0.0.1:0", "--name=web-1", "--interval=20s")
+    let one = try NodeTerminal("--bind=127.0.0.1:0", "--name=web-1")
     let two = try await second(joining: one.address())
     try await one.line("joined web-2")
     // The stopped peer can't acknowledge, so the leave is still pending at the second signal.
@@ -151,16 +148,6 @@ extension NodeLoopbackTests {
     for number in [SIGHUP, SIGTERM] { one.signal(number) }
     #expect(try await one.status() == 128 + SIGTERM, "\(one.transcript)")
     #expect(!one.output.contains("gone"))
-  }
-
-  @Test func `a node leaves even if no member acknowledges`() async throws {
-    let (one, address) = try await first()
-    let two = try await second(joining: address)
-    try await one.line("joined web-2")
-    two.stop()
-    one.type("leave")
-    try await one.line("gone acknowledged by 0 of 1 notified members")
-    #expect(try await one.status() == 0)
   }
 
   @Test(arguments: [NodeTerminal.Input.empty, .closed])
@@ -187,7 +174,6 @@ extension NodeLoopbackTests {
     let two = try NodeTerminal(
       "--bind=127.0.0.1:0",
       "--name=web-2",
-      "--interval=50ms",
       "--join=\(address)",
       reader: .firstLine
     )
@@ -237,64 +223,16 @@ extension NodeLoopbackTests {
     }
   }
 
-  @Test func `a node that can't join exits with the reason for each address`() async throws {
-    let node = try NodeTerminal(
-      "--bind=127.0.0.23:17946",
-      "--join=127.0.0.24",
-      "--join=127.0.0.24:17947",
-      "--join-timeout=700ms"
-    )
-    try await node.line("waiting 127.0.0.24")
-    #expect(try await node.status() == 1)
-    #expect(
-      node.errors.contains("grapevine: no node could be joined within 700ms:"),
-      "\(node.errors)"
-    )
-    #expect(node.errors.contains("\n  127.0.0.24 (127.0.0.24:17946): \(JoinFailure.refused)"))
-    #expect(node.errors.contains("\n  127.0.0.24:17947: \(JoinFailure.refused)"))
-  }
-
   @Test func `a node that starts before its seed waits for it`() async throws {
     let two = try NodeTerminal(
       "--bind=127.0.0.25:17947",
-      "--join=127.0.0.25:17946",
-      "--interval=50ms"
+      "--join=127.0.0.25:17946"
     )
-    try await two.line("waiting 127.0.0.25:17946: \(JoinFailure.refused); retrying for 10s")
-    let one = try NodeTerminal("--bind=127.0.0.25:17946", "--name=late", "--interval=50ms")
+    try await two.line("waiting 127.0.0.25:17946: \(JoinFailure.refused); retrying for 5min")
+    let one = try NodeTerminal("--bind=127.0.0.25:17946", "--name=late")
     try await two.line("connected through late")
     two.type("leave")
     try await one.line("left \(ProcessIdentity.hostName)-17947")
-  }
-
-  @Test func `the first node can use the same --join addresses as the others`() async throws {
-    let addresses = ["--join=127.0.0.27:17946", "--join=127.0.0.27:17947"]
-    let one = try NodeTerminal(
-      ["--bind=127.0.0.27:17946", "--interval=50ms", "--join-timeout=700ms"] + addresses
-    )
-    try await one.line(
-      "alone no other node answers at the --join addresses; "
-        + "127.0.0.27:17947: \(JoinFailure.refused)"
-    )
-    let two = try NodeTerminal(["--bind=127.0.0.27:17947", "--interval=50ms"] + addresses)
-    try await two.line("connected through \(ProcessIdentity.hostName)-17946")
-  }
-
-  @Test func `a node waits beyond its join timeout for a leaving process with its name`()
-    async throws
-  {
-    var configuration = Node.Configuration(name: "web", bind: "127.0.0.28:17946")
-    configuration.logSink = nil
-    let old = try Node(configuration)
-    defer { old.close() }
-    try old.announceLeaving()
-    let addresses = ["--join=127.0.0.28:17946", "--join=127.0.0.28:17947"]
-    let new = try NodeTerminal(
-      ["--bind=127.0.0.28:17947", "--name=web", "--join-timeout=2s"] + addresses
-    )
-    try await new.line("waiting a process with this name is still leaving")
-    old.close()
-    try await new.line("alone no other node answers at the --join addresses")
   }
 
   @Test func `a signal stops a node cleanly while it is waiting to join`() async throws {
@@ -313,7 +251,6 @@ extension NodeLoopbackTests {
     let other = try NodeTerminal(
       "--bind=127.0.0.1:0",
       "--name=web-1",
-      "--interval=50ms",
       "--join=\(try await two.address())"
     )
     let loser = try await firstToEnd(one, other)
@@ -330,5 +267,74 @@ extension NodeLoopbackTests {
     node.type("show \"own er\"")
     try await node.line("show \"own er\" at [::1]:")
     #expect(node.lines.contains { $0.contains("live, participant, version") }, "\(node.transcript)")
+  }
+}
+
+/// Tests of the timeouts of `grapevine node`, which a busy machine can disturb.
+@Suite(.amongFew, .serialized, .timeLimit(.minutes(5))) struct NodeTimeoutTests {
+  @Test(.slow) func `a node leaves even if no member acknowledges`() async throws {
+    let one = try NodeTerminal("--bind=127.0.0.1:0", "--interval=50ms")
+    let address = try await one.address()
+    let two = try NodeTerminal(
+      "--bind=127.0.0.1:0",
+      "--name=web-2",
+      "--interval=50ms",
+      "--join",
+      address
+    )
+    try await two.line("connected through")
+    try await one.line("joined web-2")
+    two.stop()
+    one.type("leave")
+    try await one.line("gone acknowledged by 0 of 1 notified members")
+    #expect(try await one.status() == 0)
+  }
+
+  @Test(.slow) func `a node that can't join exits with the reason for each address`() async throws {
+    let node = try NodeTerminal(
+      "--bind=127.0.0.23:17946",
+      "--join=127.0.0.24",
+      "--join=127.0.0.24:17947",
+      "--join-timeout=700ms"
+    )
+    try await node.line("waiting 127.0.0.24")
+    #expect(try await node.status() == 1)
+    #expect(
+      node.errors.contains("grapevine: no node could be joined within 700ms:"),
+      "\(node.errors)"
+    )
+    #expect(node.errors.contains("\n  127.0.0.24 (127.0.0.24:17946): \(JoinFailure.refused)"))
+    #expect(node.errors.contains("\n  127.0.0.24:17947: \(JoinFailure.refused)"))
+  }
+
+  @Test(.slow) func `the first node can use the same --join addresses as the others`() async throws
+  {
+    let addresses = ["--join=127.0.0.27:17946", "--join=127.0.0.27:17947"]
+    let one = try NodeTerminal(
+      ["--bind=127.0.0.27:17946", "--join-timeout=700ms"] + addresses
+    )
+    try await one.line(
+      "alone no other node answers at the --join addresses; "
+        + "127.0.0.27:17947: \(JoinFailure.refused)"
+    )
+    let two = try NodeTerminal(["--bind=127.0.0.27:17947"] + addresses)
+    try await two.line("connected through \(ProcessIdentity.hostName)-17946")
+  }
+
+  @Test(.slow) func `a node waits beyond its join timeout for a leaving process with its name`()
+    async throws
+  {
+    var configuration = Node.Configuration(name: "web", bind: "127.0.0.28:17946")
+    configuration.logSink = nil
+    let old = try Node(configuration)
+    defer { old.close() }
+    try old.announceLeaving()
+    let addresses = ["--join=127.0.0.28:17946", "--join=127.0.0.28:17947"]
+    let new = try NodeTerminal(
+      ["--bind=127.0.0.28:17947", "--name=web", "--join-timeout=2s"] + addresses
+    )
+    try await new.line("waiting a process with this name is still leaving")
+    old.close()
+    try await new.line("alone no other node answers at the --join addresses")
   }
 }

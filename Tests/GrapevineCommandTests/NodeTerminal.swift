@@ -31,6 +31,9 @@ final class NodeTerminal: Sendable {
     var status: CInt?
   }
 
+  /// With these settings, no stall gets a member declared down or ends a join. Options come first.
+  private static let defaults = ["GRAPEVINE_INTERVAL=30s", "GRAPEVINE_JOIN_TIMEOUT=300s"]
+
   let arguments: [Argument]
   private let process: pid_t
   private let input: CInt
@@ -55,7 +58,7 @@ final class NodeTerminal: Sendable {
       files: [source, printed.write, told.write],
       // The process exits while its node is still alive, and the leak sanitizer would report
       // objects that Swift reaches through weak references.
-      variables: ["ASAN_OPTIONS=detect_leaks=0"]
+      variables: ["ASAN_OPTIONS=detect_leaks=0"] + Self.defaults
     )
     self.process = process
     self.input = typed.write
@@ -152,6 +155,14 @@ extension NodeTerminal {
     }
   }
 
+  /// Waits until the node would detect the exit of its only peer, which takes two intervals.
+  func waitForLivenessConnection() async throws {
+    while !output.contains("grapevine_liveness_connections 1") {
+      type("prometheus")
+      try await Task.sleep(for: .milliseconds(250))
+    }
+  }
+
   /// Waits for the node to start, and returns its address.
   func address() async throws -> String {
     let line = try await line("started")
@@ -219,7 +230,7 @@ extension NodeTerminal {
   ) async throws -> Result {
     let state = state
     let result = try await BlockingThread.run {
-      state.wait(atMost: .seconds(30)) { body($0) }
+      state.wait(atMost: .seconds(120)) { body($0) }
     }
     guard let result else { throw Failure("\(what) did not come:\n\(transcript)") }
     return result

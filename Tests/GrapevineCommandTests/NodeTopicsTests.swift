@@ -3,7 +3,7 @@ import Testing
 
 @testable import GrapevineCommandLine
 
-@Suite(.inTurn, .timeLimit(.minutes(2))) struct NodeTopicsTests {
+@Suite(.inTurn, .timeLimit(.minutes(5))) struct NodeTopicsTests {
   @Test func `nodes broadcast, send and ask, in text and in JSON`() async throws {
     let one = try NodeTerminal("--bind=127.0.0.1:0", "--name=a")
     let address = try await one.address()

@@ -12,7 +12,8 @@ import Testing
   private func makeNode(
     _ name: String = "web-1",
     bind: String = "127.0.0.1:0",
-    page: Node.StatusPage = .local
+    page: Node.StatusPage = .local,
+    interval: Duration = .seconds(30)
   ) throws -> Node {
     var configuration = NodeOptions(
       bind: bind,
@@ -20,7 +21,12 @@ import Testing
       statusPage: page
     ).configuration
     configuration.logSink = nil
-    configuration.statusPage.timeout = .seconds(60)
+    configuration.statusPage.timeout = .seconds(600)
+    // With a long interval, a stall is no problem to report, and costs no member or lock.
+    configuration.gossip.interval = interval
+    configuration.gossip.streamTimeout = .seconds(600)
+    configuration.tunnelLimits.preambleTimeout = .seconds(600)
+    configuration.gossip.lockGrace = .milliseconds(25)
     return try Node(configuration)
   }
 
@@ -89,7 +95,7 @@ import Testing
     for number in 1...9 { try nodes[0].set("key-\(number)", "a=\(number)") }
     try nodes[1].set("key-9", "b")
     for node in nodes.dropFirst() { try await node.join(["\(nodes[0].address)"]) }
-    try await nodes[1].waitForReplication()
+    try await nodes[1].waitForReplication(timeout: .seconds(120))
     try await nodes[2].leave()
     func names(_ words: String...) async throws -> [String] {
       let text = try await bytes(.members, ["\(nodes[0].address)/"] + words, isTerminal: true)
@@ -104,11 +110,12 @@ import Testing
   }
 
   @Test func `get warns if the member is down`() async throws {
-    let (node, other) = try (makeNode(), makeNode("web-3"))
+    let node = try makeNode(interval: .milliseconds(50))
+    let other = try makeNode("web-3", interval: .milliseconds(50))
     defer { node.close() }
     try other.set("http", [0xFF] as [UInt8])
     try await other.join(["\(node.address)"])
-    try await other.waitForReplication()
+    try await eventually("the value has arrived") { node.value(of: "http", member: "web-3") != nil }
     other.close()
     while node.member(named: "web-3")?.isDown != true {
       try await Task.sleep(for: .milliseconds(20))

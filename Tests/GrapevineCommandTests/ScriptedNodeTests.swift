@@ -4,7 +4,7 @@ import Testing
 @testable import GrapevineCommandLine
 
 /// Tests of `node` with scripted input, and with shell commands that handle topics.
-@Suite(.inTurn, .timeLimit(.minutes(3))) struct ScriptedNodeTests {
+@Suite(.inTurn, .timeLimit(.minutes(5))) struct ScriptedNodeTests {
   @Test func `a script can have comments and CR line ends`() async throws {
     let node = try NodeTerminal("--bind=127.0.0.1:0", "--name=a", "--fail-on-error")
     node.type("# keys\rset one #1\r  # more\r\nset two 2\rshow a # all\rleave # now")

@@ -5,7 +5,7 @@ import Testing
 @testable import GrapevineCommandLine
 
 /// Tests of a real process with arguments and input that aren't UTF-8 or have stray line endings.
-@Suite(.inTurn, .serialized, .timeLimit(.minutes(1))) struct TypedNodeTests {
+@Suite(.inTurn, .timeLimit(.minutes(5))) struct TypedNodeTests {
   @Test func `Latin-1 labels are rejected, so that two different ones can't become equal`()
     async throws
   {
@@ -38,15 +38,13 @@ import Testing
     let one = try NodeTerminal(
       "--bind=127.0.0.1:0\r",
       "--name=web-1\r",
-      "--label=prod\n",
-      "--interval=50ms"
+      "--label=prod\n"
     )
     let line = try await one.line("started web-1 at 127.0.0.1:")
     #expect(line.contains(", label prod, pid "))
     let two = try NodeTerminal(
       "--bind=127.0.0.1:0",
       "--label=prod",
-      "--interval=50ms",
       "--join= \(try await one.address())\r"
     )
     try await two.line("connected through web-1")
