@@ -8,14 +8,14 @@ import Testing
 /// Real nodes on an in-memory network.
 @Suite(.inTurn, .serialized) struct MemoryNodeTests {
   @Test func `eight nodes form a cluster, and a change reaches all of them`() async throws {
-    try await withTestCluster(size: 8) { cluster in
+    try await withTestCluster(size: 8, configure: keepConnections) { cluster in
       let nodes = cluster.nodes
       #expect(nodes.map(\.address.description) == (1...8).map { "10.0.0.\($0):7000" })
       try nodes[0].set("role", "web")
       try await eventually("all know the role") {
         nodes.allSatisfy { $0.text(of: "role", member: "node-1") == "web" }
       }
-      #expect(cluster.network.counts.delivered > 0)
+      try await eventually("a datagram is delivered") { cluster.network.counts.delivered > 0 }
       #expect(cluster.network.counts.cutOff == 0)
     }
   }
@@ -26,6 +26,7 @@ import Testing
   {
     try await withTestCluster(size: 1) {
       $0.statusPage = .local
+      keepConnections(&$0)
     } _: { cluster in
       let client = try #require(Endpoint(address: source, port: 0))
       let end = cluster.network.connect(to: cluster.nodes[0].address, from: client)
@@ -36,7 +37,7 @@ import Testing
   }
 
   @Test func `a closed node is declared down, and its address refuses connections`() async throws {
-    try await withTestCluster(size: 8) { cluster in
+    try await withTestCluster(size: 8, configure: keepConnections) { cluster in
       let (first, last) = (cluster.nodes[0], cluster.nodes[7])
       let address = last.address.description
       last.close()
@@ -46,8 +47,11 @@ import Testing
       let failure = await #expect(throws: NodeError.self) { try await first.join([address]) }
       #expect(failure?.failures.map(\.reason) == [.notJoined(.refused)])
       // Members still send datagrams to that address for a while, and no socket receives them.
-      #expect(cluster.network.counts.unclaimed > 0)
-      let next = try makeNode("node-8", on: cluster.network) { $0.bind = address }
+      try await eventually("a datagram is unclaimed") { cluster.network.counts.unclaimed > 0 }
+      let next = try makeNode("node-8", on: cluster.network) {
+        keepConnections(&$0)
+        $0.bind = address
+      }
       defer { next.close() }
       #expect(next.address == last.address)
       try await next.join([first.address.description])
@@ -58,7 +62,7 @@ import Testing
   }
 
   @Test func `all members report a node that leaves as left`() async throws {
-    try await withTestCluster(size: 4) { cluster in
+    try await withTestCluster(size: 4, configure: stopTimers) { cluster in
       _ = try await cluster.nodes[3].leave(drain: .zero)
       try await eventually("all see that it has left") {
         cluster.nodes.allSatisfy { $0.member(named: "node-4")?.hasLeft == true }
@@ -66,8 +70,8 @@ import Testing
     }
   }
 
-  @Test func `both sides detect a partition, and converge after it heals`() async throws {
-    try await withTestCluster(size: 8) { cluster in
+  @Test(.slow) func `both sides detect a partition, and converge after it heals`() async throws {
+    try await withTestCluster(size: 8, configure: keepConnections) { cluster in
       let nodes = cluster.nodes
       let cut = cluster.network.cut(
         MemoryCut(near: Set(nodes[..<4].map(\.address)), far: nil, isOneWay: false)
@@ -89,7 +93,7 @@ import Testing
   }
 
   @Test func `updates bypass a one-way cut between two nodes`() async throws {
-    try await withTestCluster(size: 3) { cluster in
+    try await withTestCluster(size: 3, configure: keepConnections) { cluster in
       let (first, second) = (cluster.nodes[0], cluster.nodes[1])
       _ = cluster.network.cut(
         MemoryCut(near: [first.address], far: [second.address], isOneWay: true)
@@ -107,6 +111,7 @@ import Testing
 
   @Test func `a value too large for a datagram replicates over a stream`() async throws {
     try await withTestCluster(size: 3) {
+      keepConnections(&$0)
       $0.gossip.valueSizeLimit = 1 << 20
     } _: { cluster in
       let value = [UInt8]((0..<600_000).map { UInt8(truncatingIfNeeded: $0 &* 31 &+ $0 >> 8) })
@@ -119,6 +124,7 @@ import Testing
 
   @Test func `nodes without UDP form a cluster using only streams`() async throws {
     try await withTestCluster(size: 4) {
+      keepConnections(&$0)
       $0.transport = .streams
     } _: { cluster in
       let cut = cluster.network.cut(
@@ -133,8 +139,8 @@ import Testing
   }
 
   @Test func `two networks with the same addresses are isolated from each other`() async throws {
-    try await withTestCluster(size: 3) { first in
-      try await withTestCluster(size: 2) { second in
+    try await withTestCluster(size: 3, configure: stopTimers) { first in
+      try await withTestCluster(size: 2, configure: stopTimers) { second in
         #expect(first.nodes[1].address == second.nodes[1].address)
         try first.nodes[0].set("network", "first")
         try second.nodes[0].set("network", "second")

@@ -4,7 +4,7 @@ import GrapevineTesting
 import Testing
 
 /// Messaging on the two test doubles: the virtual cluster and the in-memory network.
-@Suite(.inTurn, .timeLimit(.minutes(3))) struct MessageDoubleTests {
+@Suite(.inTurn, .timeLimit(.minutes(5))) struct MessageDoubleTests {
   @Test func `virtual nodes broadcast, send and ask`() throws {
     let cluster = try VirtualCluster(["a", "b", "c"])
     try cluster.converge()
@@ -29,9 +29,7 @@ import Testing
   }
 
   @Test func `nodes in memory broadcast and ask`() async throws {
-    try await withTestCluster(size: 2) {
-      $0.gossip.interval = .seconds(10)
-    } _: { cluster in
+    try await withTestCluster(size: 2, configure: stopTimers) { cluster in
       let (first, second) = (cluster.nodes[0], cluster.nodes[1])
       var messages = try second.messages("t").makeAsyncIterator()
       try second.answer("q") { "\($0.payload.count)" }

@@ -1,3 +1,4 @@
+import TestSupport
 import Grapevine
 import GrapevineTesting
 import Testing
@@ -12,7 +13,7 @@ struct PageTests {
     #expect(try cluster["router"].liveNames == ["router", "web-2"])
   }
 
-  @Test func `another node leads when the leader crashes`() async throws {
+  @Test(.slow) func `another node leads when the leader crashes`() async throws {
     try await withTestCluster(size: 3) { cluster in
       cluster.run { node in
         try await node.lead("cron") { _ in try await Task.sleep(for: .seconds(60)) }

@@ -7,7 +7,7 @@ import Testing
 @Suite(.inTurn, .timeLimit(.minutes(5))) struct TestClusterTests {
   @Test func `A wait that times out reports the last value and each node's state`() async throws {
     let error = await #expect(throws: TestClusterError.self) {
-      try await withTestCluster(size: 2, configure: tolerateStalls) { cluster in
+      try await withTestCluster(size: 2, configure: stopTimers) { cluster in
         try cluster.nodes[0].set("role", "web\u{1B}")
         try await cluster.until(cluster.nodes.count, timeout: .zero, file: "f", line: 7) { $0 == 3 }
       }
@@ -33,7 +33,7 @@ import Testing
   }
 
   @Test func `A crashed node can be restarted, and runs the programs again`() async throws {
-    try await withTestCluster(size: 2) { cluster in
+    try await withTestCluster(size: 2, configure: keepConnections) { cluster in
       let key = ClusterKey<UInt64>("generation")
       cluster.run { try $0.set(key, $0.id.generation) }
       let (view, crashed) = (cluster.nodes[0].view(of: key), cluster.nodes[1])

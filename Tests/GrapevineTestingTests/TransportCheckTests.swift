@@ -53,7 +53,7 @@ import Testing
     }
   }
 
-  @Test func `A correct transport passes the check`() async throws {
+  @Test(.slow) func `A correct transport passes the check`() async throws {
     try await check(nil, timeout: testTimeout)
   }
 

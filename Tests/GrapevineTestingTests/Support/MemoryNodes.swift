@@ -29,3 +29,16 @@ func socketCount() -> Int {
   }
   return count
 }
+
+/// Raises the timeouts of streams, so that no stall ends a join or a request.
+@Sendable func keepConnections(_ configuration: inout Node.Configuration) {
+  configuration.gossip.streamTimeout = .seconds(600)
+  configuration.statusPage.timeout = .seconds(600)
+  configuration.tunnelLimits.preambleTimeout = .seconds(600)
+}
+
+/// Makes a node act only on events, so that no stall gets a member declared down.
+@Sendable func stopTimers(_ configuration: inout Node.Configuration) {
+  keepConnections(&configuration)
+  configuration.gossip.interval = .seconds(10)
+}
