@@ -31,7 +31,7 @@ final class NodeTerminal: Sendable {
     var status: CInt?
   }
 
-  /// With these settings, no stall gets a member declared down or ends a join. Options come first.
+  /// The default settings, with which no stall gets a member declared down or ends a join.
   private static let defaults = ["GRAPEVINE_INTERVAL=30s", "GRAPEVINE_JOIN_TIMEOUT=300s"]
 
   let arguments: [Argument]
