@@ -1,10 +1,16 @@
 import TestSupport
 import Glibc
 import Grapevine
+import GrapevineCore
 import GrapevineTransport
+import TestNodes
 import Testing
 
-/// Starts a node with a short interval on a free loopback port, and keeps it until the test ends.
+/// Starts a node on a free loopback port, and keeps it until the test ends.
+///
+/// In a quick test, the node has the settings of `tolerateStalls`. To get a member declared down,
+/// use ``crash(_:seenBy:)`` or `detectSilenceQuickly`. A slow test may depend on real time, so its
+/// nodes have an interval of 30 ms, the default grace periods and a stream timeout of 2 s.
 func makeNode(
   _ name: String? = nil,
   _ adjust: (inout Node.Configuration) -> Void = { _ in }
@@ -22,8 +28,12 @@ func makeMortalNode(
   var configuration = Node.Configuration()
   configuration.bind = "127.0.0.1:0"
   configuration.name = name
-  configuration.gossip.interval = .milliseconds(30)
-  configuration.gossip.streamTimeout = .seconds(2)
+  if isInSlowTest {
+    configuration.gossip.interval = .milliseconds(30)
+    configuration.gossip.streamTimeout = .seconds(2)
+  } else {
+    tolerateStalls(&configuration)
+  }
   configuration.logSink = nil
   configuration.trustsNetwork = true
   adjust(&configuration)
@@ -64,16 +74,56 @@ func makeCluster(
   return nodes
 }
 
+extension Node {
+  /// Repeats a join until one call has joined `count` nodes, and returns their names.
+  ///
+  /// After a stall, a call leaves out the nodes that missed its grace period.
+  func join(_ addresses: [String], until count: Int) async throws -> [String] {
+    while true {
+      let names = try await join(addresses)
+      if names.count >= count { return names }
+    }
+  }
+}
+
+/// Waits until `observers` would detect the exit of any live member through a liveness connection.
+///
+/// The cluster must have at most four members, so that each observes all others.
+func waitForLivenessConnections(of observers: some Collection<Node>) async throws {
+  try await eventually("the liveness connections are open") {
+    observers.allSatisfy { node in
+      node.runtime.inspectEngine { engine, _ in
+        engine.livenessCounts.watched == engine.liveMemberCount - 1
+      }
+    }
+  }
+}
+
+/// Closes `node` so that `observers` detect its exit, and waits until they have declared it down.
+///
+/// After a stall, an observer falls back to the grace period, which counts only the time in which
+/// it runs. So only the test's time limit ends this wait.
+func crash(_ node: Node, seenBy observers: some Collection<Node>) async throws {
+  try await eventually("the observers list it") {
+    observers.allSatisfy { $0.member(named: node.name)?.isLive == true }
+  }
+  try await waitForLivenessConnections(of: observers)
+  node.close()
+  while observers.contains(where: { $0.member(named: node.name)?.isLive == true }) {
+    try await Task.sleep(for: .milliseconds(2))
+  }
+}
+
 /// A gate that blocks threads until it is opened, and records whether one has arrived.
 final class Gate: Sendable {
   private let state = Locked((arrived: false, open: false))
 
   var hasVisitor: Bool { state.withLock { $0.arrived } }
 
-  /// Blocks until the gate is open, for at most 30 seconds.
+  /// Blocks until the gate is open, for at most `testTimeout`.
   func pass() {
     state.withLock { $0.arrived = true }
-    _ = state.wait(atMost: .seconds(30)) { $0.open ? () : nil }
+    _ = state.wait(atMost: testTimeout) { $0.open ? () : nil }
   }
 
   func open() {

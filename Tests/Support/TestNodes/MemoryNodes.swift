@@ -4,11 +4,27 @@ package import GrapevineTesting
 /// A timeout that is long enough even on a busy machine.
 package let testTimeout: Duration = .seconds(120)
 
-/// Relaxes failure detection, so that a busy machine causes no down members or lost locks.
+/// Puts a node's timers out of reach of a stall of ten seconds.
+///
+/// Such a stall causes no down member, lost lock or broken stream. A silent member is declared down
+/// after 15 s. Grace periods count in intervals, so a shorter interval tolerates only shorter stalls.
 @Sendable package func tolerateStalls(_ configuration: inout Node.Configuration) {
-  configuration.gossip.interval = .milliseconds(100)
+  configuration.gossip.interval = .milliseconds(150)
   configuration.gossip.suspicionGrace = 100
   configuration.gossip.singleSuspicionGrace = 1_000
+  configuration.gossip.streamTimeout = testTimeout
+  configuration.gossip.memberExpiry = .seconds(3_600)
+}
+
+/// Makes a node declare a silent member down within a fraction of a second.
+///
+/// A stall can get a healthy member declared down too, until it refutes that. So a quick test may
+/// wait for a state of such nodes, but must not expect that a member stays live.
+@Sendable package func detectSilenceQuickly(_ configuration: inout Node.Configuration) {
+  tolerateStalls(&configuration)
+  configuration.gossip.interval = .milliseconds(30)
+  configuration.gossip.suspicionGrace = 2
+  configuration.gossip.singleSuspicionGrace = 20
 }
 
 /// Starts a node with a short gossip interval.
