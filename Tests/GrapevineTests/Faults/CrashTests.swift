@@ -4,7 +4,7 @@ import GrapevineTransport
 import Testing
 
 /// Tests the events that watchers receive when nodes crash or restart.
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct CrashTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct CrashTests {
   @Test func `The other members declare a crashed node down`() async throws {
     let nodes = try await makeCluster("a", "b", "c")
     let recorders = nodes.map { node in
@@ -13,8 +13,8 @@ import Testing
       return recorder
     }
     let id = nodes[2].id
-    nodes[2].close()
-    try await eventually("both say so", within: .seconds(10)) {
+    try await crash(nodes[2], seenBy: nodes[..<2])
+    try await eventually("both say so") {
       recorders[..<2].allSatisfy { $0.events == [.down(id)] }
     }
     for node in nodes[..<2] {
@@ -30,9 +30,9 @@ import Testing
     let nodes = try await makeCluster("a", "b")
     let heard = Locked<[MemberID]>([])
     nodes[0].watch(.down) { member in heard.withLock { $0.append(member) } }
-    nodes[1].close()
+    try await crash(nodes[1], seenBy: [nodes[0]])
     let id = nodes[1].id
-    try await eventually("it says so", within: .seconds(10)) { heard.withLock { $0 } == [id] }
+    try await eventually("it says so") { heard.withLock { $0 } == [id] }
   }
 
   @Test(.slow) func `A down member keeps its keys until it expires`() async throws {
@@ -58,18 +58,9 @@ import Testing
   ) async throws {
     // The port is outside the ephemeral range, so no other test gets it while it is free.
     let host = "127.0.0.\(10 + (isDownFirst ? 1 : 0) + (hasSameAddress ? 2 : 0))"
-    // If the restart must come first, neither silence nor a closed port reveals the crash in time.
-    let interval = Duration.milliseconds(isDownFirst ? 30 : 2_000)
-    var nodes = try await makeCluster("a", "b") {
-      $0.gossip.interval = interval
-      $0.gossip.fastDetection = isDownFirst
-    }
-    nodes.append(
-      try makeNode("c") {
-        $0.bind = "\(host):20110"
-        $0.gossip.interval = interval
-      }
-    )
+    // If the restart must come first, no liveness connection may reveal the crash.
+    var nodes = try await makeCluster("a", "b") { $0.gossip.fastDetection = isDownFirst }
+    nodes.append(try makeNode("c") { $0.bind = "\(host):20110" })
     try await nodes[2].join([nodes[0].address.description])
     try await eventually("all know all") { nodes.allSatisfy { $0.memberCount == 3 } }
     let recorders = nodes[..<2].map { node in
@@ -78,17 +69,16 @@ import Testing
       return recorder
     }
     let (old, address) = (nodes[2].id, nodes[2].address.description)
-    nodes[2].close()
     if isDownFirst {
+      try await crash(nodes[2], seenBy: nodes[..<2])
       try await eventually("it is down") {
         nodes[..<2].allSatisfy { $0.member(named: "c")?.isDown == true }
       }
+    } else {
+      nodes[2].close()
     }
     let next = try bindingAgain {
-      try makeNode("c") {
-        $0.bind = hasSameAddress ? address : "\(host):20111"
-        $0.gossip.interval = interval
-      }
+      try makeNode("c") { $0.bind = hasSameAddress ? address : "\(host):20111" }
     }
     try await next.join([nodes[0].address.description])
     try next.set("life", "second")

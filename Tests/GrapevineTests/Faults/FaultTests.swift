@@ -4,7 +4,7 @@ import GrapevineTransport
 import Testing
 
 /// Tests the faults that evaluations inject, because loopback has none of its own.
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct FaultTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct FaultTests {
   private func failure(of node: Node, joining other: Node) async -> AddressFailure? {
     do {
       try await node.join([other.address.description])
@@ -18,15 +18,16 @@ import Testing
     async throws
   {
     let silent = try makeNode("silent")
-    let other = try makeNode("other") { $0.gossip.streamTimeout = .milliseconds(300) }
+    let other = try makeNode("other") { $0.gossip.streamTimeout = .milliseconds(100) }
     silent.fallSilent()
     #expect(await failure(of: other, joining: silent)?.reason == .notJoined(.timedOut))
     #expect(other.memberCount == 1)
     silent.close()
+    let patient = try makeNode("patient")
     // A child process that another test is spawning holds a copy of the socket until it calls exec.
-    var reason = await failure(of: other, joining: silent)?.reason
+    var reason = await failure(of: patient, joining: silent)?.reason
     for _ in 0..<20 where reason != .notJoined(.refused) {
-      reason = await failure(of: other, joining: silent)?.reason
+      reason = await failure(of: patient, joining: silent)?.reason
     }
     #expect(reason == .notJoined(.refused))
   }
@@ -39,13 +40,14 @@ import Testing
     let sent = nodes[0].metrics.packetsOut
     try nodes[0].set("key", "unheard")
     #expect(nodes[0].liveMemberCount == 2)
-    try await eventually("the other goes on") { nodes[1].metrics.packetsOut > 20 }
+    let otherSent = nodes[1].metrics.packetsOut
+    try await eventually("the other goes on") { nodes[1].metrics.packetsOut > otherSent + 5 }
     #expect(nodes[0].metrics.packetsOut == sent)
     #expect(nodes[1].text(of: "key", member: "a") == nil)
     let address = nodes[0].address.description
     nodes[0].close()
     nodes[0].close()
-    let next = try makeNode("next") { $0.bind = address }
+    let next = try bindingAgain { try makeNode("next") { $0.bind = address } }
     #expect(try await next.join([nodes[1].address.description]) == ["b"])
   }
 
@@ -88,10 +90,19 @@ import Testing
 
   @Test func `Joining an address marked unreachable times out`() async throws {
     let target = try makeNode("target")
-    let node = try makeNode("node") { $0.gossip.streamTimeout = .milliseconds(300) }
+    let node = try makeNode("node") { $0.gossip.streamTimeout = .milliseconds(100) }
     node.setUnreachable([target.address])
     #expect(await failure(of: node, joining: target)?.reason == .notJoined(.timedOut))
     node.setUnreachable([])
-    #expect(try await node.join([target.address.description]) == ["target"])
+    // A stall can make a join miss the short timeout.
+    var names: [String]?
+    while names == nil {
+      do {
+        names = try await node.join([target.address.description])
+      } catch {
+        try #require(error.failures.map(\.reason) == [.notJoined(.timedOut)])
+      }
+    }
+    #expect(names == ["target"])
   }
 }

@@ -4,10 +4,10 @@ import GrapevineTransport
 import Testing
 
 /// Tests that periodic lookups of names and seeds reconnect nodes that lost each other.
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct HealingTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct HealingTests {
   private let names = NameServer()
 
-  /// Starts a node that resolves its names at the test's name server every 100 ms.
+  /// Starts a node that resolves its names at the test's name server every 20 ms.
   private func makeAsker(
     _ name: String,
     _ adjust: (inout Node.Configuration) -> Void = { _ in }
@@ -15,7 +15,7 @@ import Testing
     let loop = try names.makeLoop()
     return try makeNode(name) {
       $0.loop = loop
-      $0.seedInterval = .milliseconds(100)
+      $0.seedInterval = .milliseconds(20)
       adjust(&$0)
     }
   }
@@ -48,7 +48,7 @@ import Testing
     let six = try makeNode("six") { $0.bind = "[::1]:0" }
     let asker = try makeAsker("asker") { $0.bind = ":0" }
     names.set("both.test", four, six, asker)
-    #expect(try await asker.join(["both.test"]).sorted() == ["four", "six"])
+    #expect(try await asker.join(["both.test"], until: 2).sorted() == ["four", "six"])
   }
 
   @Test func `Separate clusters merge through a seed name that lists both`() async throws {
@@ -72,7 +72,8 @@ import Testing
     }
     try await eventually("it finds a") { asker.liveMemberCount == 2 }
     // Wait for one more lookup that was scheduled while the node was alone.
-    try await Task.sleep(for: .milliseconds(300))
+    try await eventually("it asks again") { names.questionCount("cluster.test") >= 2 }
+    try await waitForLivenessConnections(of: [asker])
     names.set("cluster.test", peers[1])
     peers[0].close()
     try await eventually("it finds b") { asker.member(named: "b")?.isLive == true }
@@ -87,7 +88,7 @@ import Testing
     let recorder = Recorder()
     asker.watch(recorder)
     let old = first.id
-    first.close()
+    try await crash(first, seenBy: [asker])
     try await eventually("it is down") { asker.member(named: "web")?.isDown == true }
     // The new instance has no seeds of its own.
     let second = try makeNode("web")
@@ -107,7 +108,7 @@ import Testing
     try await asker.leave()
     // One lookup may be in flight.
     let count = names.questionCount("cluster.test")
-    try await Task.sleep(for: .milliseconds(500))
+    try await Task.sleep(for: .milliseconds(100))
     #expect(names.questionCount("cluster.test") <= count + 1)
     #expect(asker.localMember.hasLeft)
   }

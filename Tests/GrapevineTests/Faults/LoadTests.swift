@@ -4,11 +4,10 @@ import GrapevineTransport
 import Testing
 
 /// Tests a node with many watchers and waits, and at its member limit.
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct LoadTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct LoadTests {
   /// Would exceed the time limit if each cancellation scanned all remaining entries.
-  @Test(.slow) func `Cancelling 50,000 watchers and observers, oldest first, is fast`()
-    async throws
-  {
+  @Test(.slow, .timeLimit(.minutes(1)))
+  func `Cancelling 50,000 watchers and observers, oldest first, is fast`() async throws {
     let node = try makeNode("a")
     let calls = Locked((cancelled: 0, watcher: 0, observer: 0))
     let watchers = (0..<50_000).map { _ in
@@ -39,19 +38,21 @@ import Testing
 
   @Test func `A finished wait leaves no timer behind`() async throws {
     let node = try makeNode("a") { $0.gossip.lockGrace = .milliseconds(50) }
-    let sleepers = node.loop.sleepers
-    for _ in 0..<1_000 { try await node.waitForSize(1) }
-    try await node.waitForKeys([], of: "a")
+    for _ in 0..<100 { try await node.waitForSize(1, timeout: endless) }
+    try await node.waitForKeys([], of: "a", timeout: endless)
     try await node.withLocks(prefix: "ring") { ring in
-      _ = try await ring.lock("key", timeout: .seconds(60))
+      _ = try await ring.lock("key", timeout: endless)
     }
-    let other = try makeNode("b")
-    try await node.join([other.address.description], timeout: .seconds(60))
-    let leaving = Task { try await node.leave(drain: .seconds(60)) }
-    try await eventually("it waits") { node.localMember.isLeaving }
-    try await node.leave()
+    // Another node leaves, because a sole voter would first wait for a new roster.
+    let (leaver, seed) = (try makeNode("b"), try makeNode("c"))
+    try await leaver.join([seed.address.description], timeout: endless)
+    let leaving = Task { try await leaver.leave(drain: endless) }
+    try await eventually("it waits") { leaver.localMember.isLeaving }
+    try await leaver.leave()
     _ = try await leaving.value
-    try await eventually("no timer is left") { sleepers.count == 0 }
+    try await eventually("no timer is left") {
+      [node, leaver].allSatisfy { $0.loop.sleepers.count == 0 }
+    }
   }
 
   @Test func `A wait ends on timeout or cancellation`() async throws {

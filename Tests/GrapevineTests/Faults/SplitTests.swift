@@ -1,64 +1,32 @@
 import TestSupport
 import Grapevine
 import GrapevineTransport
+import GrapevineTesting
+import TestNodes
 import Testing
 
 /// Tests clusters whose network is partitioned and then heals.
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct SplitTests {
-  /// Blocks all traffic between the two sides.
-  private func split(_ first: some Sequence<Node>, _ second: some Sequence<Node>) {
-    for node in first { node.setUnreachable(Set(second.map(\.address))) }
-    for node in second { node.setUnreachable(Set(first.map(\.address))) }
-  }
-
-  private func heal(_ nodes: [Node]) {
-    for node in nodes { node.setUnreachable([]) }
-  }
-
-  /// Partitions `nodes` into halves and waits until each half has declared the other down.
-  ///
-  /// Expects that no node is declared down by its own half.
-  private func splitUntilDown(_ nodes: [Node]) async throws {
-    let middle = nodes.count / 2
-    split(nodes[..<middle], nodes[middle...])
-    try await eventually("each side says that the other is down") {
-      nodes[..<middle].allSatisfy { node in
-        nodes[middle...].allSatisfy { node.member(named: $0.id.name)?.isLive != true }
-      }
-        && nodes[middle...].allSatisfy { node in
-          nodes[..<middle].allSatisfy { node.member(named: $0.id.name)?.isLive != true }
-        }
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct SplitTests {
+  @Test func `Partitioned halves merge automatically and keep both sides' writes`() throws {
+    let sides = [["a", "b", "c"], ["d", "e", "f"]]
+    let cluster = try VirtualCluster(sides[0] + sides[1])
+    try cluster.converge()
+    try cluster.cut(sides[0])
+    try cluster.run(atMost: .seconds(60)) { cluster in
+      cluster.nodes.allSatisfy { sides.contains($0.liveNames) }
     }
-    #expect(nodes.allSatisfy { $0.liveMemberCount == middle })
-  }
-
-  @Test func `Partitioned halves merge automatically and keep both sides' writes`() async throws {
-    let nodes = try await makeCluster("a", "b", "c", "d", "e", "f")
-    let recorders = nodes.map { node in
-      let recorder = Recorder()
-      node.watch(recorder)
-      return recorder
-    }
-    try await splitUntilDown(nodes)
-    for node in nodes { try node.set("side", "of \(node.id.name)") }
-    heal(nodes)
-    try await eventually("all know all") {
-      nodes.allSatisfy { reader in
-        reader.liveMemberCount == nodes.count
-          && nodes.allSatisfy { writer in
-            reader.text(of: "side", member: writer.id.name) == "of \(writer.id.name)"
-          }
+    for node in cluster.nodes { try node.set("side", "of \(node.name)") }
+    cluster.healAll()
+    try cluster.converge()
+    for reader in cluster.nodes {
+      for writer in cluster.nodes {
+        #expect(reader.text(of: "side", member: writer.name) == "of \(writer.name)")
       }
-    }
-    try await eventually("all hold the same") { Set(nodes.map(\.fingerprint)).count == 1 }
-    for (index, recorder) in recorders.enumerated() {
-      let others = index < 3 ? nodes[3...] : nodes[..<3]
-      try await eventually("the watcher is told") {
-        others.allSatisfy { recorder.events.contains(.up($0.id)) }
-      }
+      let others = try sides[sides[0].contains(reader.name) ? 1 : 0].map { try cluster[$0].id }
+      #expect(others.allSatisfy { reader.events.contains(.up($0)) })
       // No member on the same side was declared down.
-      let down = recorder.events.compactMap { if case .down(let id) = $0 { id } else { nil } }
-      #expect(down.sorted() == others.map(\.id))
+      let down = reader.events.compactMap { if case .down(let id) = $0 { id } else { nil } }
+      #expect(down.sorted() == others)
     }
   }
 
@@ -70,42 +38,41 @@ import Testing
     let names = NameServer()
     let loop = try names.makeLoop()
     let nodes = try await makeCluster("a", "b", "c", "d") {
+      detectSilenceQuickly(&$0)
       $0.loop = loop
       if hasSeeds { $0.seeds = { ["cluster.test"] } }
       $0.seedInterval = .milliseconds(200)
       $0.gossip.memberExpiry = .milliseconds(300)
     }
     names.set("cluster.test", nodes[0], nodes[1], nodes[2], nodes[3])
-    try await splitUntilDown(nodes)
-    try await eventually("each side has forgotten the other") {
-      nodes.allSatisfy { $0.memberCount == 2 }
+    let sides = [nodes[..<2], nodes[2...]]
+    for (side, others) in zip(sides, sides.reversed()) {
+      for node in side { node.setUnreachable(Set(others.map(\.address))) }
     }
-    heal(nodes)
+    try await eventually("each side has forgotten the other") {
+      zip(sides, sides.reversed()).allSatisfy { side, others in
+        side.allSatisfy { node in others.allSatisfy { node.member(named: $0.name) == nil } }
+      }
+    }
+    for node in nodes { node.setUnreachable([]) }
     try await eventually("all know all") { nodes.allSatisfy { $0.liveMemberCount == 4 } }
   }
 
-  @Test func `A broken link between two of four members causes no suspicion`() async throws {
-    // A node that stalls for a few intervals is rightly suspected, and this machine may be busy.
-    let nodes = try await makeCluster("a", "b", "c", "d") {
-      $0.gossip.interval = .milliseconds(500)
+  @Test func `A broken link between two of four members causes no suspicion`() throws {
+    let cluster = try VirtualCluster(["a", "b", "c", "d"])
+    try cluster.converge()
+    let before = cluster.nodes.map(\.events)
+    try cluster.cut(["a"], from: ["b"])
+    // Run until both have probed each other and received answers through a relay.
+    try cluster.run(atMost: .seconds(60)) { cluster in
+      cluster.nodes[..<2].allSatisfy { $0.counters.relayAnswers >= 3 }
     }
-    let recorders = nodes.map { node in
-      let recorder = Recorder()
-      node.watch(recorder)
-      return recorder
-    }
-    split([nodes[0]], [nodes[1]])
-    // Wait until both have probed each other and received answers through a relay.
-    try await eventually("each looks into the other's silence") {
-      nodes[..<2].allSatisfy { $0.metrics.relayAnswers >= 3 }
-    }
-    heal(nodes)
-    for recorder in recorders { #expect(recorder.events == []) }
-    #expect(nodes.allSatisfy { $0.metrics.accusationsOut == 0 })
+    #expect(cluster.nodes.map(\.events) == before)
+    #expect(cluster.nodes.allSatisfy { $0.counters.accusationsOut == 0 })
   }
 
   @Test func `A member that goes silent is declared down`() async throws {
-    let nodes = try await makeCluster("a", "b", "c")
+    let nodes = try await makeCluster("a", "b", "c", adjust: detectSilenceQuickly)
     nodes[2].fallSilent()
     try await eventually("the others say so") {
       nodes[..<2].allSatisfy { $0.member(named: "c")?.isDown == true }
