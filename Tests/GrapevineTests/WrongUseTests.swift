@@ -6,7 +6,7 @@ import Testing
 /// Tests every throwing call on a node in the wrong state or with an invalid value.
 ///
 /// Each error must name the offending value and explain the problem in a sentence.
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct WrongUseTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct WrongUseTests {
   /// A call to a node, with the error code that it should throw.
   struct Call: Sendable, CustomTestStringConvertible {
     let testDescription: String

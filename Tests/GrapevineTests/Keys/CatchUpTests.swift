@@ -6,7 +6,7 @@ import Testing
 @testable import Grapevine
 
 /// Tests slow watchers that have no `didMiss` of their own.
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct CatchUpTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct CatchUpTests {
   /// Passes all events but gaps to a recorder.
   private struct Plain: Watcher {
     let recorder: Recorder

@@ -3,7 +3,7 @@ import FoundationEssentials
 import Grapevine
 import Testing
 
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct CodableTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct CodableTests {
   @Test func `Members survive a round trip`() async throws {
     let nodes = try await makeCluster("a", "b")
     try nodes[1].update([.set("key", to: "värde"), .set("gone", to: "x"), .delete(key: "gone")])

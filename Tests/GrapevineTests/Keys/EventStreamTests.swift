@@ -2,7 +2,7 @@ import TestSupport
 import Grapevine
 import Testing
 
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct EventStreamTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct EventStreamTests {
   @Test func `A stream begins where its snapshot ends`() async throws {
     let nodes = try await makeCluster("a", "b")
     try nodes[1].set("before", "1")

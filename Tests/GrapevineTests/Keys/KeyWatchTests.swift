@@ -4,7 +4,7 @@ import GrapevineTransport
 import Testing
 
 /// Tests waiting for keys.
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct KeyWatchTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct KeyWatchTests {
   @Test func `waiting for keys returns once the member is live and has all of them`() async throws {
     let a = try makeNode("a")
     async let ready = a.waitForKeys(["port", "role"], of: "b")

@@ -71,7 +71,7 @@ import Testing
   }
 
   @Test func `A view that begins while a member is down shows it when it returns`() async throws {
-    try await withTestCluster(size: 2) { cluster in
+    try await withTestCluster(size: 2, configure: detectSilenceQuickly) { cluster in
       let (node, other, users) = (cluster.nodes[0], cluster.nodes[1], ClusterKey<Int>("user/"))
       try other.set(users["bob"], 1)
       try await cluster.until(timeout: testTimeout) {

@@ -19,7 +19,9 @@ import Testing
       try await map.set("single", 2, timeout: testTimeout)
       cluster.crash(writer)
       let successor = try await cluster.add(named: writer.name)
-      try await cluster.until { cluster.nodes[0].members.contains { $0.id == successor.id } }
+      try await cluster.until(timeout: testTimeout) {
+        cluster.nodes[0].members.contains { $0.id == successor.id }
+      }
       for case .ended(_, let entries) in reader.read(known: []) {
         replica.read(last: entries, now: .zero)
       }

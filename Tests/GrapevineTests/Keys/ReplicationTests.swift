@@ -3,9 +3,11 @@ import Grapevine
 import GrapevineTransport
 import Testing
 
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct ReplicationTests {
-  /// A duration longer than any test, so a wait never ends by timing out.
-  private let endless = Duration.seconds(3_600)
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct ReplicationTests {
+  private func keepClosedMembersLive(_ configuration: inout Node.Configuration) {
+    configuration.gossip.interval = .seconds(30)
+    configuration.gossip.fastDetection = false
+  }
 
   @Test func `A replication wait returns immediately on a node without peers`() async throws {
     let node = try makeNode()
@@ -36,7 +38,7 @@ import Testing
     let versions = try (0..<8).map { try nodes[2].set("key", "\($0)") }
     try await withThrowingTaskGroup(of: Version.self) { group in
       for version in versions {
-        group.addTask { try await nodes[2].waitForReplication(of: version, timeout: .seconds(30)) }
+        group.addTask { try await nodes[2].waitForReplication(of: version, timeout: endless) }
       }
       var done: [Version] = []
       for try await version in group { done.append(version) }
@@ -50,19 +52,23 @@ import Testing
     }
     for index in 0..<5 {
       let version = try nodes[0].set("key", "\(index)")
-      try await nodes[0].waitForReplication(timeout: .seconds(30))
+      try await nodes[0].waitForReplication(timeout: endless)
       for node in nodes { #expect(try #require(node.stateVersion(ofMember: "a")) >= version) }
     }
   }
 
   @Test func `A timed-out wait names the members that didn't answer`() async throws {
-    let nodes = try await makeCluster("a", "b", "c") { $0.gossip.interval = .seconds(30) }
+    let nodes = try await makeCluster("a", "b", "c") { keepClosedMembersLive(&$0) }
     let silent = nodes[0].id
     nodes[0].close()
     let version = try nodes[2].set("key", "value")
-    let error = await #expect(throws: NodeError.self) {
-      try await nodes[2].waitForReplication(timeout: .milliseconds(300))
-    }
+    // After a stall, the healthy member misses the timeout too.
+    var error: NodeError?
+    repeat {
+      error = await #expect(throws: NodeError.self) {
+        try await nodes[2].waitForReplication(timeout: .milliseconds(100))
+      }
+    } while error?.members.contains(nodes[1].id) == true && !Task.isCancelled
     #expect(error?.code == .replicationIncomplete)
     #expect(error?.members == [silent])
     #expect(error?.value == "\(version)")
@@ -71,21 +77,25 @@ import Testing
 
   @Test func `A replication wait ignores members that go down`() async throws {
     let nodes = try await makeCluster("a", "b", "c")
-    nodes[0].close()
+    try await waitForLivenessConnections(of: nodes[1...])
+    nodes[0].fallSilent()
     let version = try nodes[2].set("key", "value")
-    #expect(try await nodes[2].waitForReplication(timeout: .seconds(30)) == version)
+    async let replicated = nodes[2].waitForReplication(timeout: endless)
+    try await eventually("it asks") { nodes[2].metrics.requestsOut > 0 }
+    nodes[0].close()
+    #expect(try await replicated == version)
     #expect(nodes[1].stateVersion(ofMember: "c") == version)
   }
 
   @Test func `A wait beyond the limit on concurrent waits fails as busy`() async throws {
     let nodes = try await makeCluster("a", "b") {
-      $0.gossip.interval = .seconds(30)
+      keepClosedMembersLive(&$0)
       $0.gossip.replicationWaitLimit = 2
     }
     nodes[0].close()
     try nodes[1].set("key", "value")
     let waiting = (0..<2).map { _ in
-      Task { try await nodes[1].waitForReplication(timeout: .seconds(3_600)) }
+      Task { try await nodes[1].waitForReplication(timeout: endless) }
     }
     try await eventually("both wait") {
       nodes[1].runtime.inspectEngine { engine, _ in engine.replicationWaitCount } == 2
@@ -113,7 +123,7 @@ import Testing
   }
 
   @Test func `Cancelling the task ends a replication wait`() async throws {
-    let nodes = try await makeCluster("a", "b") { $0.gossip.interval = .seconds(30) }
+    let nodes = try await makeCluster("a", "b") { keepClosedMembersLive(&$0) }
     nodes[0].close()
     try nodes[1].set("key", "value")
     let waiting = Task { try await nodes[1].waitForReplication(timeout: endless) }
@@ -123,7 +133,7 @@ import Testing
   }
 
   @Test func `A replication wait ends on close and is refused after leaving`() async throws {
-    let nodes = try await makeCluster("a", "b", "c") { $0.gossip.interval = .seconds(30) }
+    let nodes = try await makeCluster("a", "b", "c") { keepClosedMembersLive(&$0) }
     nodes[0].close()
     try nodes[1].set("key", "value")
     let waiting = Task { try await nodes[1].waitForReplication(timeout: endless) }

@@ -65,7 +65,7 @@ import Testing
     let snapshot: [UInt8] = try await withTestCluster(size: 1) { cluster in
       let map = try await open(on: cluster.nodes[0])
       for (key, value) in [("kept", 1), ("changed", 2), ("deleted", 3)] {
-        try await map.set(key, value)
+        try await map.set(key, value, timeout: testTimeout)
       }
       return map.snapshot()
     }
@@ -85,7 +85,7 @@ import Testing
     try await withTestCluster(size: 1) { cluster in
       let map = try await cluster.nodes[0].sharedMap(key, timeToLive: .milliseconds(200))
       let start = ContinuousClock.now
-      try await map.set("a", 1)
+      try await map.set("a", 1, timeout: testTimeout)
       for await entries in map where entries.isEmpty { break }
       #expect(.now - start >= .milliseconds(200))
     }
@@ -106,7 +106,7 @@ import Testing
     try await withTestCluster(size: 1) { cluster in
       let node = cluster.nodes[0]
       let map = try await node.sharedMap(key, entryLimit: 1)
-      try await map.set("a", 1)
+      try await map.set("a", 1, timeout: testTimeout)
       let calls: [() async throws -> Void] = [
         { try await map.set("b", 2) }, { _ = try await node.sharedMap(key) },
         { _ = try await node.sharedMap(ClusterKey<Bool>(key.name), entryLimit: 1) },

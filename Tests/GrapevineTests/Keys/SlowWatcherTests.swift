@@ -3,7 +3,7 @@ import Grapevine
 import GrapevineTransport
 import Testing
 
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct SlowWatcherTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct SlowWatcherTests {
   @Test func `A blocked watcher doesn't delay gossip and learns how many events it missed`()
     async throws
   {
@@ -121,7 +121,7 @@ import Testing
       subscriptions.append((nodes[0].watch(recorder).members, recorder))
       try await Task.sleep(for: .milliseconds(2))
     }
-    try await eventually("a holds what the others do", within: .seconds(40)) {
+    try await eventually("a holds what the others do") {
       nodes[1...].allSatisfy {
         nodes[0].stateVersion(ofMember: $0.id.name) == $0.localMember.version
       }

@@ -63,15 +63,16 @@ import Testing
     let nodes = try await makeCluster("a", "b")
     let recorder = Recorder()
     nodes[1].watch(recorder)
-    try nodes[0].set("key", "value", timeToLive: .seconds(1))
-    #expect(nodes[0].text(of: "key", member: "a") == "value")
-    try await eventually("a deletes it") { nodes[0].value(of: "key", member: "a") == nil }
     let id = nodes[0].id
-    try await eventually("b hears of both") {
-      recorder.events == [
-        .keySet(id, Entry(key: "key", value: Array("value".utf8), version: 1)),
-        .keyDeleted(id, key: "key", version: 2),
-      ]
+    try nodes[0].set("key", "value", timeToLive: endless)
+    #expect(nodes[0].text(of: "key", member: "a") == "value")
+    try await eventually("b hears of the key") {
+      recorder.events == [.keySet(id, Entry(key: "key", value: Array("value".utf8), version: 1))]
+    }
+    let version = try nodes[0].set("key", "value", timeToLive: .milliseconds(20))
+    try await eventually("a deletes it") { nodes[0].value(of: "key", member: "a") == nil }
+    try await eventually("b hears of the deletion") {
+      recorder.events.last == .keyDeleted(id, key: "key", version: version + 1)
     }
     #expect(nodes[1].value(of: "key", member: "a") == nil)
   }

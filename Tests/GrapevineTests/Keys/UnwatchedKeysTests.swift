@@ -8,7 +8,7 @@ import Testing
 
 @Suite(.inTurn, .timeLimit(.minutes(5))) struct UnwatchedKeysTests {
   @Test func `A node makes events for keys only while a watcher takes them`() async throws {
-    try await withTestCluster(size: 2, configure: { $0.logSink = nil }) { cluster in
+    try await withTestCluster(size: 2, configure: tolerateStalls) { cluster in
       let (node, other) = (cluster.nodes[0], cluster.nodes[1])
       func makesEvents(for key: String) async throws -> Bool {
         try other.set(key, "v")

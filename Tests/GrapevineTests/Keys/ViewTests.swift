@@ -75,7 +75,7 @@ import Testing
   }
 
   @Test func `A member that is down leaves the view, and returns with its keys`() async throws {
-    try await withTestCluster(size: 3) { cluster in
+    try await withTestCluster(size: 3, configure: detectSilenceQuickly) { cluster in
       let (first, last) = (cluster.nodes[0], cluster.nodes[2])
       let online = first.view(withPrefix: users)
       try first.set(users["bob"], "phone")
@@ -115,7 +115,7 @@ import Testing
       let view = node.view(withPrefix: users)
       let before = view.current
       try node.delete(users["gone"])
-      for number in 1..<count { try node.set(users["\(number)"], "") }
+      try node.update((1..<count).map { try .set(users["\($0)"], to: "") })
       let changes = view.current.changes(since: before)
       #expect(changes.added.count == count - 1 && changes.removed.map(\.key) == ["gone"])
     }

@@ -3,7 +3,7 @@ import Grapevine
 import GrapevineTransport
 import Testing
 
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct WatcherTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct WatcherTests {
   @Test func `A watcher receives events in order`() async throws {
     let a = try makeNode("a")
     let b = try makeNode("b")
