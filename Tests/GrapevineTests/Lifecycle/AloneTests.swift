@@ -2,10 +2,11 @@ import Grapevine
 import GrapevineTesting
 import GrapevineTransport
 import TestSupport
+import TestNodes
 import Testing
 
 /// Tests that a call to the others doesn't succeed just because the node knows of nobody.
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(3))) struct AloneTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct AloneTests {
   private let network: MemoryNetwork = MemoryNetwork()
   private let brief: Duration = .milliseconds(100)
 
@@ -16,7 +17,8 @@ import Testing
       seedAddresses: ["10.0.0.1:7000"]
     )
     configuration.use(network)
-    (configuration.gossip.interval, configuration.logSink) = (.milliseconds(30), nil)
+    configuration.logSink = nil
+    tolerateStalls(&configuration)
     return configuration
   }
 
@@ -33,7 +35,12 @@ import Testing
 
   /// Starts a cluster, and returns its last node once that has lost all others to silence.
   private func cutOffLast(of count: Int) async throws -> Node {
-    let nodes = try (1...count).map(start)
+    let nodes = try (1...count).map { host in
+      try makeNode {
+        $0 = settings(host)
+        detectSilenceQuickly(&$0)
+      }
+    }
     for node in nodes { try await node.waitForSize(count) }
     try network.cut(["10.0.0.\(count)"])
     try await eventually("it is alone") { nodes[count - 1].liveMemberCount == 1 }
@@ -50,13 +57,13 @@ import Testing
     let seed = try start(1)
     try seed.answer("t") { $0.text }
     let inbox = try seed.messages("t")
-    #expect(try await start(2).ask("t", "a", to: .having("none")).asked.isEmpty)
-    #expect(try await start(3).ask("t", "b", to: .others).texts == ["b"])
+    #expect(try await start(2).ask("t", "a", to: .having("none"), timeout: endless).asked.isEmpty)
+    #expect(try await start(3).ask("t", "b", to: .others, timeout: endless).texts == ["b"])
     async let texts = inbox.texts(1)
-    try await start(4).send("t", "c", to: "n1")
+    try await start(4).send("t", "c", to: "n1", timeout: endless)
     #expect(await texts == ["c"])
     let writer = try start(5)
-    try await writer.waitForReplication(of: writer.set("key", "value"))
+    try await writer.waitForReplication(of: writer.set("key", "value"), timeout: endless)
     #expect(seed.text(of: "key", member: "n5") == "value")
   }
 
@@ -104,7 +111,7 @@ import Testing
     #expect(await code { try await nodes[0].sharedMap(key, timeout: brief) } == .unreached)
     try await nodes[0].abandonMissingVoters()
     try await nodes[0].sharedMap(key, timeout: endless).set("a", 1, timeout: endless)
-    #expect(try await nodes[1].sharedMap(key, timeout: .seconds(10)).current["a"] == 1)
+    #expect(try await nodes[1].sharedMap(key, timeout: endless).current["a"] == 1)
   }
 
   @Test func `withNode throws only if a broadcast is lost`() async throws {

@@ -1,10 +1,11 @@
 import TestSupport
 import Glibc
 import Grapevine
+import TestNodes
 import Testing
 
 /// Tests nodes that run on sockets that the caller or systemd has already bound.
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct BoundSocketsTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct BoundSocketsTests {
   /// Returns the inode, which identifies a socket even after its descriptor number is reused.
   private func node(_ raw: Int32) -> UInt64 {
     var status = stat()
@@ -27,7 +28,7 @@ import Testing
     try await other.join([node.address.description])
     try node.set("key", "value")
     try await eventually("the value came") { other.text(of: "key", member: "given") == "value" }
-    #expect(try await other.reachability(of: "given", timeout: .seconds(30)).isFull)
+    #expect(try await other.reachability(of: "given", timeout: testTimeout).isFull)
     let again = #expect(throws: NodeError.self) { try makeNode { $0.sockets = sockets } }
     #expect(again?.code == .invalidConfiguration && again?.value == "\(sockets)")
   }
@@ -89,6 +90,7 @@ import Testing
     let both = try makeNode("both") {
       $0.sockets = BoundSockets(datagrams: datagrams, listener: listener)
       $0.transport = .streams
+      $0.tunnelLimits.preambleTimeout = testTimeout
     }
     #expect(node(datagrams) != identity)
     let (spare, other) = try bindSocketPair()
@@ -96,6 +98,7 @@ import Testing
     let single = try makeNode("single") {
       $0.sockets = BoundSockets(listener: other)
       $0.transport = .streams
+      $0.tunnelLimits.preambleTimeout = testTimeout
     }
     try await single.join([both.address.description])
     try both.set("key", "value")

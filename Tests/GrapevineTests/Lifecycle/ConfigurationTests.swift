@@ -161,7 +161,7 @@ import Testing
     #expect(first.address.port != 0)
     #expect(first.localMember.address == first.address)
     first.close()
-    let second = try makeNode { $0.bind = first.address.description }
+    let second = try bindingAgain { try makeNode { $0.bind = first.address.description } }
     #expect(second.address == first.address)
   }
 

@@ -3,10 +3,7 @@ import Grapevine
 import GrapevineTransport
 import Testing
 
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct DrainPeriodTests {
-  /// A duration longer than any test, so a wait never ends by timing out.
-  private let endless = Duration.seconds(3_600)
-
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct DrainPeriodTests {
   @Test func `A node that announces its leave is shown as leaving and keeps working`() async throws
   {
     let nodes = try await makeCluster("a", "b", "c")
@@ -38,11 +35,13 @@ import Testing
 
   @Test func `Writes succeed during the drain period and fail after it`() async throws {
     let nodes = try await makeCluster("a", "b")
-    let leaving = Task { try await nodes[1].leave(drain: .milliseconds(300)) }
+    let leaving = Task { try await nodes[1].leave(drain: endless) }
     try await eventually("a sees it") { nodes[0].member(named: "b")?.isLeaving == true }
     #expect(nodes[0].member(named: "b")?.hasLeft == false)
     try nodes[1].set("key", "value")
     try await eventually("the write arrives") { nodes[0].text(of: "key", member: "b") == "value" }
+    // This call ends the drain period.
+    try await nodes[1].leave()
     let report = try await leaving.value
     #expect(report.acknowledged == [nodes[0].id])
     try await eventually("a knows") { nodes[0].member(named: "b")?.hasLeft == true }

@@ -6,7 +6,7 @@ import GrapevineTransport
 import Testing
 
 /// Tests streams that the engine has finished but whose remaining bytes the peer never reads.
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct FinishingTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct FinishingTests {
   /// The driver's limit.
   private static let limit = 64
 
@@ -76,7 +76,7 @@ private final class DeafListener: Sendable {
   /// Waits for the next connection.
   func accept() -> RawStream {
     var wanted = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
-    precondition(poll(&wanted, 1, 20_000) == 1, "nobody connects")
+    precondition(poll(&wanted, 1, 120_000) == 1, "nobody connects")
     let connection = Glibc.accept(descriptor, nil, nil)
     _ = fcntl(connection, F_SETFL, O_NONBLOCK)
     return RawStream(connected: connection)

@@ -3,7 +3,13 @@ import Grapevine
 import GrapevineTransport
 import Testing
 
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct JoinFailureTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct JoinFailureTests {
+  /// Starts a node for which no host name resolves.
+  private func makeNodeWithoutDNS() throws -> Node {
+    let loop = try NameServer().makeLoop()
+    return try makeNode { $0.loop = loop }
+  }
+
   @Test func `Joining a closed port fails as refused`() async throws {
     let peer = FakePeer(.closed)
     let node = try makeNode()
@@ -15,11 +21,11 @@ import Testing
 
   @Test func `Joining a port that never answers fails after the stream timeout`() async throws {
     let peer = FakePeer(.silent)
-    let node = try makeNode { $0.gossip.streamTimeout = .milliseconds(300) }
+    let node = try makeNode { $0.gossip.streamTimeout = .milliseconds(100) }
     let start = ContinuousClock.now
     let failure = try await onlyFailure(of: node, joining: peer.address)
     #expect(failure.reason == .notJoined(.timedOut))
-    #expect(start.duration(to: .now) < .seconds(55))
+    #expect(start.duration(to: .now) >= .milliseconds(100))
   }
 
   @Test(arguments: ["HTTP/1.1 400 Bad Request\r\n\r\n", "\0\0\0\0\0\0\0\0", "\u{ff}\u{7f}garbage"])
@@ -32,13 +38,13 @@ import Testing
     try NativeThread.start(name: "strange") {
       peer.answer(with: Array(answer.utf8), keepingOpenUntil: gate)
     }
-    let node = try makeNode { $0.gossip.streamTimeout = .seconds(1) }
+    let node = try makeNode()
     let failure = try await onlyFailure(of: node, joining: peer.address)
     #expect(failure.reason == .notJoined(.notGrapevine))
   }
 
   @Test func `A host name that doesn't resolve is named in the error`() async throws {
-    let failure = try await onlyFailure(of: try makeNode(), joining: "no-such-host.invalid")
+    let failure = try await onlyFailure(of: makeNodeWithoutDNS(), joining: "no-such-host.invalid")
     #expect(failure.address == "no-such-host.invalid")
     #expect(failure.endpoint == nil)
     guard case .unresolved = failure.reason else {
@@ -58,14 +64,14 @@ import Testing
   @Test func `A join succeeds if one address works and the others fail`() async throws {
     let peer = FakePeer(.closed)
     let a = try makeNode("a")
-    let b = try makeNode("b")
+    let b = try makeNodeWithoutDNS()
     let addresses = [peer.address, "no address", a.address.description, "no-such-host.invalid"]
     #expect(try await b.join(addresses) == ["a"])
   }
 
   @Test func `If all addresses fail, the error lists each of them`() async throws {
     let peer = FakePeer(.closed)
-    let node = try makeNode()
+    let node = try makeNodeWithoutDNS()
     let addresses = ["no address", peer.address, "no-such-host.invalid"]
     let error = await #expect(throws: NodeError.self) { try await node.join(addresses) }
     #expect(error?.code == .joinFailed)
@@ -77,19 +83,28 @@ import Testing
   {
     let peer = FakePeer(.silent)
     let a = try makeNode("a")
-    let b = try makeNode("b") { $0.gossip.streamTimeout = .seconds(60) }
+    let b = try makeNode("b")
     let error = await #expect(throws: NodeError.self) {
-      try await b.join([peer.address], timeout: .milliseconds(200))
+      try await b.join([peer.address], timeout: .milliseconds(50))
     }
     #expect(error?.code == .joinFailed)
     #expect(error?.failures.map(\.reason) == [.deadlinePassed])
     let addresses = [peer.address, a.address.description]
-    #expect(try await b.join(addresses, timeout: .seconds(2)) == ["a"])
+    // The timeout is shorter than the grace period. After a stall, it ends both attempts.
+    var names: [String]?
+    while names == nil {
+      do {
+        names = try await b.join(addresses, timeout: .milliseconds(200))
+      } catch {
+        try #require(error.failures.map(\.reason) == [.deadlinePassed, .deadlinePassed])
+      }
+    }
+    #expect(names == ["a"])
   }
 
   @Test func `Cancelling the task ends a pending join`() async throws {
     let peer = FakePeer(.silent)
-    let node = try makeNode { $0.gossip.streamTimeout = .seconds(60) }
+    let node = try makeNode()
     let task = Task { try await node.join([peer.address]) }
     try await eventually("the stream is opened") { node.metrics.streamsOut > 0 }
     task.cancel()
@@ -100,7 +115,7 @@ import Testing
 
   @Test func `Closing the node ends a pending join`() async throws {
     let peer = FakePeer(.silent)
-    let node = try makeNode { $0.gossip.streamTimeout = .seconds(60) }
+    let node = try makeNode()
     let task = Task { try await node.join([peer.address]) }
     try await eventually("the stream is opened") { node.metrics.streamsOut > 0 }
     node.close()

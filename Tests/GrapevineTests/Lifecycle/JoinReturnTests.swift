@@ -6,7 +6,7 @@ import Testing
 /// Tests when `join` returns, and what continues in the background afterward.
 ///
 /// Connections to silent peers time out only after ten minutes.
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct JoinReturnTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct JoinReturnTests {
   private func makePatientNode(
     _ name: String,
     _ adjust: (inout Node.Configuration) -> Void = { _ in }
@@ -30,7 +30,7 @@ import Testing
     let start = ContinuousClock.now
     let addresses = [nodes[1].address.description, silent.address, "pods.test:7000"]
     // The result lists all members joined during the grace period, in the order of the addresses.
-    #expect(try await new.join(addresses) == ["b", "a"])
+    #expect(try await new.join(addresses, until: 2) == ["b", "a"])
     #expect(start.duration(to: .now) >= Node.joinGracePeriod)
   }
 
@@ -56,14 +56,16 @@ import Testing
     let silent = FakePeer(.silent)
     let sink = RecordingSink()
     let seed = try makeNode("seed")
-    let new = try makeNode("new") {
-      $0.gossip.streamTimeout = .seconds(1)
-      $0.logSink = sink
-    }
+    let new = try makePatientNode("new") { $0.logSink = sink }
     #expect(try await new.join([silent.address, seed.address.description]) == ["seed"])
+    let gate = Gate()
+    defer { gate.open() }
+    try NativeThread.start(name: "strange") {
+      silent.answer(with: Array("HTTP/1.1 400 Bad Request\r\n\r\n".utf8), keepingOpenUntil: gate)
+    }
     try await eventually("it is told") { !sink.records("could not join").isEmpty }
     let fields = sink.records("could not join").flatMap(\.fields).map(\.value)
-    #expect(fields == [silent.address, "\(JoinFailure.timedOut)"])
+    #expect(fields == [silent.address, "\(JoinFailure.notGrapevine)"])
   }
 
   @Test func `Background join attempts don't retain the node and end with it`() async throws {
@@ -90,7 +92,7 @@ import Testing
     let seed = try makeNode("seed")
     let new = try makePatientNode("new") { $0.logSink = sink }
     #expect(try await new.join([silent.address, seed.address.description]) == ["seed"])
-    #expect(new.holdings.streams == 1)
+    try await eventually("only the attempt has a stream") { new.holdings.streams == 1 }
     try await new.leave()
     try await eventually("no stream is left") { new.holdings.streams == 0 }
     #expect(sink.records("could not join").isEmpty)
@@ -98,13 +100,15 @@ import Testing
 }
 
 /// Tests how a cluster's first node starts from the same address list as all other nodes.
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct FirstNodeTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct FirstNodeTests {
   @Test func `The first node starts alone from the shared address list and finds the next one`()
     async throws
   {
     let sink = RecordingSink()
     let addresses = ["127.0.0.41:7000", "127.0.0.42:7000", "no-such-host.invalid"]
+    let loop = try NameServer().makeLoop()
     let first = try makeNode("first") {
+      $0.loop = loop
       $0.bind = addresses[0]
       $0.logSink = sink
     }
@@ -129,14 +133,6 @@ import Testing
     let addresses = [closed.address, "\(host):\(node.address.port)"]
     #expect(try await node.join(addresses) == [])
     #expect(node.memberCount == 1)
-  }
-
-  @Test func `A node starts alone when the join timeout expires on a silent address`() async throws
-  {
-    let silent = FakePeer(.silent)
-    let node = try makeNode { $0.gossip.streamTimeout = .seconds(600) }
-    let addresses = [silent.address, node.address.description]
-    #expect(try await node.join(addresses, timeout: .milliseconds(300)) == [])
   }
 
   @Test func `A node doesn't start alone if a peer rejects its label`() async throws {

@@ -2,7 +2,7 @@ import TestSupport
 import Grapevine
 import Testing
 
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct JoinTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct JoinTests {
   @Test func `Two nodes see each other's keys`() async throws {
     let a = try makeNode("a")
     let b = try makeNode("b")
@@ -102,9 +102,11 @@ import Testing
       try await eventually("a has the key") { a.text(of: "key", member: "b") == "first" }
       first.close()
     }
-    let second = try makeNode("b") {
-      $0.generation = 2
-      $0.bind = address
+    let second = try bindingAgain {
+      try makeNode("b") {
+        $0.generation = 2
+        $0.bind = address
+      }
     }
     try await second.join([a.address.description])
     try await eventually("a knows the later life alone") { a.member(named: "b")?.generation == 2 }

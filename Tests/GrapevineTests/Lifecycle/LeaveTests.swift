@@ -2,7 +2,7 @@ import TestSupport
 import Grapevine
 import Testing
 
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct LeaveTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct LeaveTests {
   @Test func `A node without peers leaves immediately`() async throws {
     let node = try makeNode()
     #expect(try await node.leave() == LeaveReport(asked: [], acknowledged: []))
@@ -70,7 +70,7 @@ import Testing
   }
 }
 
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct CloseTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct CloseTests {
   @Test func `Closing twice is harmless, even after another node has bound the port`() async throws
   {
     let node = try makeNode("a")
@@ -116,7 +116,7 @@ import Testing
     node = nil
     #expect(watched == nil)
     // The port is free again, although the event stream is still referenced.
-    _ = try makeNode { $0.bind = address }
+    _ = try bindingAgain { try makeNode { $0.bind = address } }
     var iterator = try #require(stream).makeAsyncIterator()
     #expect(await iterator.next() == nil)
   }

@@ -66,7 +66,7 @@ import Testing
   }
 
   @Test func `A service whose node loses its name is cancelled, and throws`() async throws {
-    try await withTestCluster(size: 2) { cluster in
+    try await withTestCluster(size: 2, configure: tolerateStalls) { cluster in
       var configuration = configuration(in: cluster)
       configuration.name = "node-1"
       configuration.seedAddresses = [cluster.nodes[1].address.description]
@@ -80,7 +80,8 @@ import Testing
     }
   }
 
-  @Test func `A stop ends at its timeout, although the leader's work hangs`() async {
+  /// The node has only half a second to notify the witness.
+  @Test(.slow) func `A stop ends at its timeout, although the leader's work hangs`() async {
     await #expect(processExitsWith: .success) {
       let witness = try Node(.init(bind: "127.0.0.1:0"))
       defer { witness.close() }
@@ -100,7 +101,7 @@ import Testing
 
   @Test func `A stop that times out still throws the service's error`() async throws {
     struct Broken: Error {}
-    try await withTestCluster(size: 1) { cluster in
+    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
       let (configuration, hour) = (configuration(in: cluster), Duration.seconds(3_600))
       _ = await #expect(throws: Broken.self) {
         try await withNode(configuration, leavingOn: [], drain: hour, stopTimeout: .zero) { node in

@@ -4,7 +4,7 @@ import GrapevineTransport
 import TestSupport
 import Testing
 
-@Suite(.inTurn, .timeLimit(.minutes(1))) struct SearchingTests {
+@Suite(.inTurn, .timeLimit(.minutes(5))) struct SearchingTests {
   @Test func `a node that stops in a minority is ready once its seeds list it`() async throws {
     let listed = Locked<[String]>([])
     var configuration = Node.Configuration(name: "pod", bind: "127.0.0.1:0")

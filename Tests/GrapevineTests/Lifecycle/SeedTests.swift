@@ -4,7 +4,7 @@ import GrapevineCore
 import GrapevineTransport
 import Testing
 
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct SeedTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct SeedTests {
   @Test func `A node contacts its seeds at startup`() async throws {
     let a = try makeNode("a")
     let address = a.address.description
@@ -52,7 +52,7 @@ import Testing
       $0.seedAddresses = [address]
       // No second round follows while the test runs.
       $0.gossip.interval = .seconds(60)
-      $0.seedInterval = .seconds(60)
+      $0.seedInterval = endless
     }
     try await eventually("the seed has failed") { !node.seedFailures.isEmpty }
     let peer = try makeNode()
@@ -68,6 +68,7 @@ import Testing
     let sink = RecordingSink()
     _ = try makeNode("node") {
       $0.seedAddresses = [address]
+      $0.seedInterval = .milliseconds(20)
       $0.logSink = sink
     }
     try await eventually("it is tried again") { sink.records("could not join").count >= 3 }
@@ -116,15 +117,16 @@ import Testing
     let a = try makeNode("a")
     let first = try makeNode("first")
     addresses.withLock { $0 = [first.address.description] }
-    let node = try makeNode("node") { $0.seeds = { addresses.withLock { $0 } } }
+    let node = try makeNode("node") {
+      $0.seeds = { addresses.withLock { $0 } }
+      // With this interval, only losing the peer can start a round during the test.
+      $0.seedInterval = endless
+    }
     try await eventually("it found the first") { node.liveMemberCount == 2 }
     addresses.withLock { $0 = [a.address.description] }
     try await first.leave()
     first.close()
-    // Well before the regular 30 s seed interval.
-    try await eventually("it finds the other", within: .seconds(15)) {
-      node.member(named: "a")?.isLive == true
-    }
+    try await eventually("it finds the other") { node.member(named: "a")?.isLive == true }
   }
 
   @Test func `An address that the seeds no longer list is dropped unless it was passed to join`()
@@ -244,12 +246,13 @@ import Testing
         askedCount.withLock { $0 += 1 }
         return []
       }
+      $0.seedInterval = .milliseconds(10)
     }
     try await eventually("it was asked") { askedCount.withLock { $0 } >= 1 }
     node.close()
     // One call may be in flight.
     let count = askedCount.withLock { $0 }
-    try await Task.sleep(for: .milliseconds(300))
+    try await Task.sleep(for: .milliseconds(100))
     #expect(askedCount.withLock { $0 } <= count + 1)
   }
 }

@@ -31,7 +31,10 @@ import Testing
 
   @Test(arguments: [[], ["127.0.0.1:9"]])
   func `A node whose seeds all fail goes on alone`(seeds: [String]) async throws {
-    let node = try makeNode("new", on: MemoryNetwork()) { $0.seedAddresses = seeds }
+    let node = try makeNode("new", on: MemoryNetwork()) {
+      tolerateStalls(&$0)
+      $0.seedAddresses = seeds
+    }
     try await node.waitForSeeds()
     node.close()
     #expect(

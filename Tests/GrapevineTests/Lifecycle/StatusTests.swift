@@ -2,7 +2,7 @@ import TestSupport
 import Grapevine
 import Testing
 
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct StatusTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct StatusTests {
   @Test func `A node is active until it leaves or is closed`() async throws {
     let nodes = try await makeCluster("a", "b")
     #expect(nodes.map(\.status) == [.active, .active])

@@ -1,9 +1,10 @@
-import Grapevine
 import GrapevineTesting
 import GrapevineTransport
 import TestSupport
 import TestNodes
 import Testing
+
+@testable import Grapevine
 
 /// Tests the steps by which a node stops, and handlers that don't stop.
 @Suite(.inTurn, .timeLimit(.minutes(5))) struct StoppingTests {
@@ -14,7 +15,8 @@ import Testing
     async throws
   {
     let steps = Locked<[String]>([])
-    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+    // Both nodes vote from the start. A sole voter would wait for a new roster before it leaves.
+    try await withTestCluster(size: 2, configure: tolerateStalls) { cluster in
       cluster.run { node in
         try node.answer(ping) { _, _ in }
         try await node.lead("cron", drain: testTimeout) { lock in
@@ -25,16 +27,19 @@ import Testing
         }
       }
       try await cluster.until(timeout: testTimeout) { steps.withLock { $0.count == 1 } }
-      let (leader, other) = (cluster.nodes[0], try await cluster.add())
+      let leader = try cluster.node(named: steps.withLock { $0[0] })
+      let other = try #require(cluster.nodes.first { $0 !== leader })
       async let report = leader.leave()
       try await cluster.until(timeout: testTimeout) { latch.arrivals == 1 }
-      await #expect(throws: Never.self) { try await other.ask(ping, (), to: leader.name) }
+      await #expect(throws: Never.self) {
+        try await other.ask(ping, (), to: leader.name, timeout: testTimeout)
+      }
       latch.open()
       _ = try await report
       let all = try await cluster.until(steps.withLock { $0 }, timeout: testTimeout) {
         $0.count == 3
       }
-      #expect(all == ["node-1", "held: true", "node-2"])
+      #expect(all == [leader.name, "held: true", other.name])
     }
   }
 
@@ -107,13 +112,18 @@ import Testing
   @Test func `A handler that makes its own node leave does not wait for itself`() async throws {
     try await withTestCluster(size: 2, configure: tolerateStalls) { cluster in
       let node = cluster.nodes[1]
-      let hasLeft = Locked(false)
+      let (hasLeft, isAwaited) = (Locked(false), Locked<Bool?>(nil))
       try node.answer(ping) { _, _ in
-        try await node.leave()
+        try await node.leave(drain: .zero) {
+          // The next step waits until no question is open.
+          let hasOpenQuestions = node.hub.messages.inspectReceivers(\.hasOpenQuestions)
+          isAwaited.withLock { $0 = hasOpenQuestions }
+        }
         hasLeft.withLock { $0 = !Task.isCancelled }
       }
-      try? await cluster.nodes[0].ask(ping, (), to: node.name, timeout: .seconds(9))
+      try? await cluster.nodes[0].ask(ping, (), to: node.name, timeout: testTimeout)
       try await cluster.until(timeout: testTimeout) { hasLeft.withLock { $0 } }
+      #expect(isAwaited.withLock { $0 } == false)
     }
   }
 
@@ -125,8 +135,11 @@ import Testing
     try await withTestCluster(size: 1, configure: warnings.configure) { cluster in
       let (node, question) = (cluster.nodes[0], ClusterQuestion<Bool, Void>("get"))
       try node.answer(question) { isStuck, _ in if isStuck { await latch.pass() } }
-      while latch.arrivals < 16 {
-        try? await node.ask(question, true, to: node.name, timeout: .milliseconds(20))
+      // The timeout grows whenever a handler didn't start within it.
+      var timeout = Duration.milliseconds(10)
+      while case let arrivals = latch.arrivals, arrivals < 16, !Task.isCancelled {
+        try? await node.ask(question, true, to: node.name, timeout: timeout)
+        timeout = latch.arrivals == arrivals ? timeout * 2 : .milliseconds(10)
       }
       try await node.ask(question, false, to: node.name, timeout: testTimeout)
       await node.endHandlers()

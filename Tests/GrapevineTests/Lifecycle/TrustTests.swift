@@ -43,7 +43,7 @@ import Testing
   @Test func `A seed's name that leads to this host needs nothing`() async throws {
     let first = try start()
     let second = try start { $0.seedAddresses = ["localhost:\(first.address.port)"] }
-    try await second.waitForSize(2, timeout: .seconds(30))
+    try await second.waitForSize(2)
     #expect(second.members.contains { $0.name == first.name })
   }
 }

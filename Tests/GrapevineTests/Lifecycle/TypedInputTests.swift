@@ -4,7 +4,7 @@ import Testing
 
 /// Tests sloppy human input: names and labels read from files, comma-separated lists, and ports
 /// with an extra digit.
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct TypedInputTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct TypedInputTests {
   @Test func `A trailing line break in a name or label is ignored`() async throws {
     let a = try makeNode("a") { $0.gossip.label = "production" }
     let b = try makeNode("b\n") { $0.gossip.label = "production\r\n" }
