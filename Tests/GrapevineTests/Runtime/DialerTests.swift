@@ -12,7 +12,12 @@ import Testing
     of count: Int,
     _ adjust: (inout Node.Configuration) -> Void = { _ in }
   ) async throws -> [Node] {
-    let nodes = try (1...count).map { try transport.start($0, adjust) }
+    let nodes = try (1...count).map { number in
+      try transport.start(number) {
+        keepConnections(&$0)
+        adjust(&$0)
+      }
+    }
     for node in nodes.dropFirst() { try await node.join(["\(nodes[0].address)"]) }
     try await eventually("all know all") { nodes.allSatisfy { $0.liveMemberCount == count } }
     return nodes
@@ -30,7 +35,7 @@ import Testing
   }
 
   @Test func `Large state and large questions travel over a custom transport`() async throws {
-    let nodes = try await cluster(of: 3) { $0.gossip.suspicionGrace = 100 }
+    let nodes = try await cluster(of: 3, stopTimers)
     defer { for node in nodes { node.close() } }
     let large = (0..<300_000).map { UInt8(truncatingIfNeeded: $0 / 7) }
     try nodes[0].update((0..<5).map { .set(key: "\($0)", value: Array(large.prefix(60_000))) })
@@ -45,11 +50,15 @@ import Testing
     #expect(answer == large.reversed())
   }
 
-  @Test func `A leave is acknowledged, a crash is detected, and no dial outlives its node`()
-    async throws
-  {
-    let nodes = try await cluster(of: 3)
+  @Test func `A leave is acknowledged, and its dials end with the nodes`() async throws {
+    let nodes = try await cluster(of: 3, stopTimers)
     #expect(try await !nodes[2].leave().acknowledged.isEmpty)
+    for node in nodes { node.close() }
+    try await eventually("all dials have ended") { transport.openCount == 0 }
+  }
+
+  @Test func `A crash is detected, and no dial outlives its node`() async throws {
+    let nodes = try await cluster(of: 2)
     nodes[1].close()
     try await eventually("it is down") { nodes[0].member(named: "node-2")?.isDown == true }
     #expect(nodes[0].metrics.detections.exit == 0)
@@ -79,9 +88,11 @@ import Testing
     let nodes = try await cluster(of: 2)
     defer { for node in nodes { node.close() } }
     transport.serve(Stalling(), at: try #require(Endpoint("192.0.2.9:443")))
-    let late = try transport.start(3)
+    let late = try transport.start(3, keepConnections)
     defer { late.close() }
-    try await late.join(["192.0.2.9:443", "\(nodes[0].address)"])
+    // The call itself waits for both addresses.
+    let joining = Task { try await late.join(["192.0.2.9:443", "\(nodes[0].address)"]) }
+    defer { joining.cancel() }
     try await eventually("it knows all") { late.liveMemberCount == 3 }
   }
 

@@ -1,3 +1,4 @@
+import TestNodes
 import TestSupport
 import Glibc
 import Grapevine
@@ -32,7 +33,7 @@ import Testing
 
     /// Waits until `count` join events have been delivered and returns the members' names.
     func waitForMembers(_ count: Int) -> Set<String>? {
-      state.wait(atMost: .seconds(20)) { state in
+      state.wait(atMost: testTimeout) { state in
         guard state.undelivered == 0 else { return nil }
         var names: Set<String> = []
         for case .member(.joined(let id)) in state.events { names.insert(id.name) }
@@ -54,7 +55,7 @@ import Testing
     on loop: EventLoop,
     delegate: (any NodeRuntimeDelegate)? = nil,
     sendLoss: SendLoss? = nil,
-    streamTimeout: Duration = .seconds(10),
+    streamTimeout: Duration = testTimeout,
     adjust: (inout GossipConfiguration) -> Void = { _ in }
   ) throws -> NodeRuntime {
     try NodeRuntime(
@@ -66,6 +67,7 @@ import Testing
     ) { bound in
       var configuration = GossipConfiguration()
       configuration.interval = .milliseconds(50)
+      configuration.streamTimeout = .seconds(600)
       adjust(&configuration)
       return Engine(
         id: MemberID(name: name, generation: 1),
@@ -144,7 +146,7 @@ import Testing
     try runtime.start()
     let closed = try StreamListener(bind: Self.loopback4).boundEndpoint
     let ticket = runtime.withEngine { engine, now in engine.join(closed, now: now) }
-    let outcome = listener.state.wait(atMost: .seconds(20)) { state -> JoinOutcome? in
+    let outcome = listener.state.wait(atMost: testTimeout) { state -> JoinOutcome? in
       for case .joinFinished(ticket, let outcome) in state.events { return outcome }
       return nil
     }
@@ -234,7 +236,7 @@ import Testing
         finished.withLockNotifying { $0 += 1 }
       }
     }
-    #expect(finished.wait(atMost: .seconds(20)) { $0 == 4 ? true : nil } == true)
+    #expect(finished.wait(atMost: testTimeout) { $0 == 4 ? true : nil } == true)
     #expect(runtime.inspectEngine { engine, now in engine.localMember(now: now).version } == 800)
     peer.close()
   }
@@ -287,8 +289,6 @@ import Testing
     let timeout = Duration.milliseconds(300)
     let runtime = try Self.makeRuntime("busy", bind: bind, on: loop, streamTimeout: timeout) {
       $0.inboundStreamLimit = 1
-      // The first connection is silent and must stay open, however slow the machine is.
-      $0.streamTimeout = .seconds(600)
     }
     try runtime.start()
     let first = try StreamConnection(connectingTo: runtime.boundEndpoint)

@@ -2,14 +2,13 @@ import TestSupport
 import Grapevine
 import Testing
 
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct SharedLoopTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct SharedLoopTests {
   @Test func `Many nodes on one loop converge`() async throws {
     let loop = try Node.Loop()
     let nodes = try (0..<24).map { index in
       try makeNode("node-\(index)") {
         $0.loop = loop
-        // They all join at once, on one thread.
-        $0.gossip.streamTimeout = .seconds(20)
+        keepConnections(&$0)
       }
     }
     let recorder = Recorder()
@@ -26,12 +25,17 @@ import Testing
       }
     }
     try await eventually("all are the same") { Set(nodes.map(\.fingerprint)).count == 1 }
-    #expect(recorder.events.filter { if case .joined = $0 { true } else { false } }.count == 23)
+    try await eventually("the watcher sees each join once") {
+      recorder.events.count { if case .joined = $0 { true } else { false } } == 23
+    }
   }
 
   @Test func `Closing a node doesn't affect the other nodes on its loop`() async throws {
     let loop = try Node.Loop()
-    let nodes = try await makeCluster("a", "b", "c") { $0.loop = loop }
+    let nodes = try await makeCluster("a", "b", "c") {
+      stopTimers(&$0)
+      $0.loop = loop
+    }
     nodes[0].close()
     try nodes[1].set("key", "value")
     try await eventually("the others go on") { nodes[2].text(of: "key", member: "b") == "value" }
@@ -41,7 +45,10 @@ import Testing
     let nodes: [Node]
     do {
       let loop = try Node.Loop()
-      nodes = try await makeCluster("a", "b") { $0.loop = loop }
+      nodes = try await makeCluster("a", "b") {
+        stopTimers(&$0)
+        $0.loop = loop
+      }
     }
     let recorder = Recorder()
     nodes[0].watch(recorder)

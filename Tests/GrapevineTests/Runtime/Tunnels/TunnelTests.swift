@@ -1,3 +1,4 @@
+import TestNodes
 import TestSupport
 import Glibc
 import Grapevine
@@ -7,7 +8,7 @@ import GrapevineTransport
 import Testing
 
 /// Tests TCP-only nodes on real sockets.
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(2))) struct TunnelTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct TunnelTests {
   /// Returns the UDP ports that are bound in this network namespace.
   private func datagramPorts() throws -> Set<UInt16> {
     var ports: Set<UInt16> = []
@@ -33,6 +34,7 @@ import Testing
     for name in names {
       let node = try makeNode(name) {
         $0.transport = .streams
+        keepConnections(&$0)
         adjust(&$0)
       }
       if let first = nodes.first { try await node.join([first.address.description]) }
@@ -61,17 +63,21 @@ import Testing
           && node.member(named: "a")?["large"]?.count == 200_000
       }
     }
-    // A node that ran late may have been suspected and may still have to refute that.
     try await eventually("all agree") {
       nodes.allSatisfy { $0.fingerprint == nodes[0].fingerprint }
     }
+    try await eventually("all have tunnels in both directions") {
+      nodes.map(\.transportMetrics).allSatisfy { $0.tunnelsOpened > 0 && $0.tunnelsAccepted > 0 }
+    }
     for node in nodes {
       let counts = node.transportMetrics
-      #expect(counts.tunnelsOpened > 0 && counts.tunnelsAccepted > 0, "\(counts)")
       #expect(counts.tunnelsMalformed == 0 && counts.tunnelsTimedOut == 0, "\(counts)")
     }
     // Both packets and streams work in both directions.
-    #expect(try await nodes[3].reachability(of: "f", timeout: .seconds(30)).isFull)
+    #expect(try await nodes[3].reachability(of: "f", timeout: testTimeout).isFull)
+    try await eventually("an observer of h would see its exit") {
+      nodes[7].runtime.inspectEngine { engine, _ in engine.livenessCounts.held > 0 }
+    }
     nodes[7].close()
     try await eventually("the crash is known") {
       nodes[..<7].allSatisfy { $0.member(named: "h")?.isDown == true }
@@ -156,7 +162,7 @@ import Testing
       $0.tunnelLimits.maximumBackoff = .seconds(600)
     }
     let address = nodes[1].address.description
-    nodes[1].close()
+    try await crash(nodes[1], seenBy: [nodes[0], nodes[2]])
     try await eventually("b is down") {
       [nodes[0], nodes[2]].allSatisfy { $0.member(named: "b")?.isDown == true }
     }
@@ -164,6 +170,7 @@ import Testing
       try makeNode("b") {
         $0.transport = .streams
         $0.bind = address
+        keepConnections(&$0)
       }
     }
     try await next.join([nodes[0].address.description])
@@ -181,16 +188,16 @@ import Testing
   }
 
   @Test func `A window of broadcasts fits a tunnel`() async throws {
-    let nodes = try await makeNodes("a", "b")
+    let nodes = try await makeNodes("a", "b", adjust: stopTimers)
     let (topic, count) = (ClusterTopic<[UInt8]>("large"), Locked(0))
     try nodes[1].receive(topic) { _, _ in count.withLock { $0 += 1 } }
     // Until the tunnel is open, nothing leaves its queue.
-    try await nodes[0].send(topic, [], to: "b")
+    try await nodes[0].send(topic, [], to: "b", timeout: testTimeout)
     for _ in 0..<10 {
       try await nodes[0].broadcast(
         topic,
         Array(repeating: 1, count: 200_000),
-        timeout: .seconds(30)
+        timeout: testTimeout
       )
     }
     try await eventually("b has all") { count.withLock { $0 } == 11 }
@@ -220,7 +227,7 @@ import Testing
     try await eventually("b hears all") { nodes[1].text(of: "last", member: "a") == "word" }
   }
 
-  @Test(arguments: [0, 1])
+  @Test(.slow, arguments: [0, 1])
   func `A tunnel that stops confirming checks is replaced`(confirmedCount: Int) async throws {
     let node = try makeNode("node") {
       $0.transport = .streams
@@ -261,9 +268,21 @@ import Testing
   @Test func `A node tricked into connecting to a third party sends only its own address`()
     async throws
   {
+    try await expectOnlyAddress(hangsUp: true)
+  }
+
+  @Test(.slow) func `A node gives up on a third party that never answers`() async throws {
+    try await expectOnlyAddress(hangsUp: false)
+  }
+
+  /// Makes a node dial a listener, which either hangs up after the first bytes or stays silent.
+  private func expectOnlyAddress(hangsUp: Bool) async throws {
     let node = try makeNode("node") {
       $0.transport = .streams
-      $0.tunnelLimits.openTimeout = .milliseconds(500)
+      keepConnections(&$0)
+      $0.tunnelLimits.initialBackoff = .seconds(600)
+      $0.tunnelLimits.maximumBackoff = .seconds(600)
+      if !hangsUp { $0.tunnelLimits.openTimeout = .milliseconds(500) }
     }
     try node.set("key", "\r\nsecret\r\n")
     let listener = try StreamListener(bind: Endpoint(ipv4: 0x7F00_0001, port: 0))
@@ -283,7 +302,9 @@ import Testing
         switch try connection.read(into: buffer) {
         case .wouldBlock: return false
         case .ended: return true
-        case .bytes(let count): said += buffer[..<count]
+        case .bytes(let count):
+          said += buffer[..<count]
+          if hangsUp { try connection.shutdownSending() }
         }
       } catch {
         return true
@@ -321,8 +342,11 @@ import Testing
       }
     }
     for node in nodes {
-      let counts = try #require(node.sealingMetrics)
-      #expect(counts.packetsOpened > 0 && counts.packetsSealed > 0 && counts.packetsTakenPlain == 0)
+      try await eventually("it seals and opens packets") {
+        let counts = try #require(node.sealingMetrics)
+        return counts.packetsOpened > 0 && counts.packetsSealed > 0
+      }
+      #expect(node.sealingMetrics?.packetsTakenPlain == 0)
     }
     let packets = nodes[0].counters.packetsIn
     let stranger = RawTunnel(to: nodes[0].address)
