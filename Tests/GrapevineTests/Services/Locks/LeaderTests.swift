@@ -47,12 +47,16 @@ private final class LeaderLog: LogSink {
   @Test func `The leader stays the same while members join, leave and change shard state`()
     async throws
   {
-    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+    try await withTestCluster(size: 1, configure: stopTimers) { cluster in
       stand(in: cluster)
       #expect(try await agreedLeader(in: cluster) == "node-1")
       for number in 2...6 {
         let node = try await cluster.add()
-        try await node.changeShardState(to: .participant, weight: 100 * number)
+        try await node.changeShardState(
+          to: .participant,
+          weight: 100 * number,
+          timeout: testTimeout
+        )
         // Acquiring a lock proves that the new node's grace period is over.
         try await node.withLocks(prefix: "\(number)") { _ = try await $0.lock("key") }
         if number % 2 == 0 { try await node.leave() }
@@ -63,7 +67,7 @@ private final class LeaderLog: LogSink {
   }
 
   @Test func `A leader that announces its leave hands over, and its call returns`() async throws {
-    try await withTestCluster(size: 2, configure: tolerateStalls) { cluster in
+    try await withTestCluster(size: 2, configure: stopTimers) { cluster in
       let (first, second) = (cluster.nodes[0], cluster.nodes[1])
       var leaders = second.leaders(of: "cron").makeAsyncIterator()
       #expect(await leaders.next() == .some(nil))
@@ -81,7 +85,7 @@ private final class LeaderLog: LogSink {
   }
 
   @Test func `A leader resigns when its work returns or throws`() async throws {
-    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+    try await withTestCluster(size: 1, configure: stopTimers) { cluster in
       let node = cluster.nodes[0]
       try await node.lead("cron") { lock in terms.withLock { $0.append(("", lock.epoch)) } }
       #expect(node.leader(of: "cron") == nil)
@@ -96,7 +100,7 @@ private final class LeaderLog: LogSink {
   }
 
   @Test func `Candidates whose work fails take turns`() async throws {
-    try await withTestCluster(size: 3, configure: tolerateStalls) { cluster in
+    try await withTestCluster(size: 3, configure: stopTimers) { cluster in
       cluster.run { node in
         while !Task.isCancelled {
           try? await node.lead("cron") { lock in
@@ -127,7 +131,7 @@ private final class LeaderLog: LogSink {
   func `A leader that renews its lock gets a higher epoch`(minimum: UInt64) async throws {
     let log = LeaderLog()
     try await withTestCluster(size: 1) {
-      tolerateStalls(&$0)
+      stopTimers(&$0)
       $0.logSink = log
     } _: { cluster in
       try await cluster.nodes[0].lead("cron") { lock in
@@ -143,7 +147,7 @@ private final class LeaderLog: LogSink {
     }
   }
 
-  @Test func `With a majority, a leader that is cut off stops and logs why`() async throws {
+  @Test(.slow) func `With a majority, a leader that is cut off stops and logs why`() async throws {
     let log = LeaderLog()
     try await withTestCluster(size: 3) {
       tolerateStalls(&$0)
@@ -173,7 +177,7 @@ private final class LeaderLog: LogSink {
   }
 
   @Test func `After the leader crashes, a new one takes over with a higher epoch`() async throws {
-    try await withTestCluster(size: 3) { cluster in
+    try await withTestCluster(size: 3, configure: stopTimers) { cluster in
       stand(in: cluster)
       let first = try await agreedLeader(in: cluster)
       let epoch = try #require(terms.withLock { $0.last?.epoch })
@@ -183,7 +187,7 @@ private final class LeaderLog: LogSink {
     }
   }
 
-  @Test func `With minorityWait, each side of a partition has a leader, until it heals`()
+  @Test(.slow) func `With minorityWait, each side of a partition has a leader, until it heals`()
     async throws
   {
     let waits: @Sendable (inout Node.Configuration) -> Void = {
@@ -206,7 +210,7 @@ private final class LeaderLog: LogSink {
   }
 
   @Test func `The last of three leads once its missing voters are given up`() async throws {
-    try await withTestCluster(size: 3) { cluster in
+    try await withTestCluster(size: 3, configure: keepConnections) { cluster in
       stand(in: cluster)
       try await cluster.untilAllVote()
       let node = cluster.nodes[0]

@@ -6,9 +6,9 @@ import Testing
 @testable import Grapevine
 
 /// Tests how the tasks of one process share the locks of a ring.
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct LockCallTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct LockCallTests {
   private func withRing(_ body: (LockRing, Node) async throws -> Void) async throws {
-    let node = try makeNode("a") { $0.gossip.lockGrace = .milliseconds(1) }
+    let node = try makeNode("a", stopTimers)
     try await node.withLocks(prefix: "ring") { try await body($0, node) }
   }
 

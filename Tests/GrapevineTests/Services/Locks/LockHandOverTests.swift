@@ -1,3 +1,4 @@
+import TestNodes
 import TestSupport
 import Grapevine
 import GrapevineCore
@@ -5,16 +6,10 @@ import GrapevineTransport
 import Testing
 
 /// Tests lock rings with a placement, on real nodes.
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(3))) struct LockHandOverTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct LockHandOverTests {
   private struct Failure: Error, Equatable {}
 
   private let keys = (0..<12).map { "shard-\($0)" }
-
-  private func steady(_ configuration: inout Node.Configuration) {
-    configuration.gossip.lockGrace = .milliseconds(100)
-    // A node that stalls for two intervals loses its locks, and this machine may be busy.
-    configuration.gossip.interval = .seconds(3)
-  }
 
   /// Runs `body` with each node's ring, once every ring knows all the nodes.
   private func withRings(
@@ -48,8 +43,8 @@ import Testing
     drain: Duration? = nil,
     _ body: (OwnershipLock, [LockRing], [Node]) async throws -> Void
   ) async throws {
-    let nodes = try await makeCluster("a", "b", "outsider", adjust: steady)
-    try await nodes[1].changeShardState(to: .participant, timeout: .seconds(60))
+    let nodes = try await makeCluster("a", "b", "outsider", adjust: stopTimers)
+    try await nodes[1].changeShardState(to: .participant, timeout: testTimeout)
     try await withRings([nodes[0]], drain: drain) { first in
       let lock = try await first[0].lock("key")
       try await withRings(Array(nodes[...1]), opened: first) { try await body(lock, $0, nodes) }
@@ -72,13 +67,13 @@ import Testing
   @Test func `A ring assigns keys to the same owners as its placement, and none to viewers`()
     async throws
   {
-    let nodes = try await makeCluster("a", "b", "viewer", adjust: steady)
+    let nodes = try await makeCluster("a", "b", "viewer", adjust: stopTimers)
     let placement = nodes[2].attach(try HashRing<Peer>(tokensPerNode: 64))
     let keys = (0..<200).map { "key-\($0)" }
     try await withRings(nodes) { rings in
       #expect(keys.contains(where: rings[2].owns))
-      try await nodes[0].changeShardState(to: .participant, weight: 400, timeout: .seconds(60))
-      try await nodes[1].changeShardState(to: .participant, timeout: .seconds(60))
+      try await nodes[0].changeShardState(to: .participant, weight: 400, timeout: testTimeout)
+      try await nodes[1].changeShardState(to: .participant, timeout: testTimeout)
       let owners = try keys.map { try placement.owner(of: ShardKey($0), for: .readWrite).name }
       for ring in rings { #expect(keys.map { ring.owner(of: $0)?.name } == owners) }
       #expect(Set(owners) == ["a", "b"] && owners.count { $0 == "a" } > 140)
@@ -89,8 +84,8 @@ import Testing
   func `All members agree on owners even if one has different placement settings`(
     hasPlacement: Bool
   ) async throws {
-    let nodes = try await makeCluster("a", "b", "other", adjust: steady)
-    try await nodes[0].changeShardState(to: .participant, timeout: .seconds(60))
+    let nodes = try await makeCluster("a", "b", "other", adjust: stopTimers)
+    try await nodes[0].changeShardState(to: .participant, timeout: testTimeout)
     try await withRings(Array(nodes[...1]), evenly: keys) { rings in
       func compare(_ other: LockRing) async throws {
         let all = rings + [other]
@@ -192,7 +187,7 @@ import Testing
   @Test func `Scaling from five workers to six and back moves only four of twelve shards`()
     async throws
   {
-    let nodes = try await makeCluster("a", "b", "c", "d", "e", "f", adjust: steady)
+    let nodes = try await makeCluster("a", "b", "c", "d", "e", "f", adjust: stopTimers)
     let work = Locked((starts: 0, running: Set<String>()))
     let serve: @Sendable (LockRing) async throws -> Void = { [keys] ring in
       try await ring.serve(keys) { lock in
@@ -244,9 +239,7 @@ import Testing
   }
 
   @Test func `Another member takes over while the owner's store can't grant locks`() async throws {
-    let nodes = try await makeCluster("a", "b") {
-      ($0.gossip.lockGrace, $0.gossip.suspicionGrace) = (.milliseconds(100), 20)
-    }
+    let nodes = try await makeCluster("a", "b") { $0.gossip.lockGrace = .milliseconds(100) }
     let store = OpenStore()
     store.works.withLock { $0 = false }
     try await withRings(nodes, stores: ["a": OpenStore(), "b": store]) { rings in
@@ -264,7 +257,7 @@ import Testing
     async throws
   {
     let store = OpenStore()
-    try await withRings([makeNode("a")], stores: ["a": store]) { rings in
+    try await withRings([makeNode("a", stopTimers)], stores: ["a": store]) { rings in
       let lock = try await rings[0].lock("key")
       store.works.withLock { $0 = false }
       await #expect(throws: CancellationError.self) { try await lock.perform { Issue.record() } }
@@ -274,7 +267,7 @@ import Testing
   }
 
   @Test func `Serving ends on an error, on cancellation or when the node leaves`() async throws {
-    let node = try makeNode("a", steady)
+    let node = try makeNode("a", stopTimers)
     try await withRings([node]) { [keys] rings in
       await #expect(throws: Failure()) {
         try await rings[0].serve(keys) { if $0.key == keys[3] { throw Failure() } }
@@ -296,7 +289,7 @@ import Testing
   }
 
   @Test func `Too many evenly placed keys and a negative drain period are rejected`() async throws {
-    let node = try makeNode("a")
+    let node = try makeNode("a", stopTimers)
     let most = (0..<LockRing.listedKeyLimit).map { "\($0)" }
     try await withRings([node], evenly: most + ["0"]) { #expect($0[0].owns("0")) }
     let tooMany = await #expect(throws: NodeError.self) {

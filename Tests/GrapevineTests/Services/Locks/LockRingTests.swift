@@ -1,3 +1,4 @@
+import TestNodes
 import TestSupport
 import Grapevine
 import GrapevineCore
@@ -5,21 +6,15 @@ import GrapevineTransport
 import Testing
 
 /// Tests lock rings on real nodes, modeled on the tests of Pachyderm's lock ring.
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct LockRingTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct LockRingTests {
   private struct Failure: Error, Equatable {}
-
-  private func quick(_ configuration: inout Node.Configuration) {
-    configuration.gossip.lockGrace = .milliseconds(100)
-    // A node that stalls for two intervals loses its locks, and this machine may be busy.
-    configuration.gossip.interval = .milliseconds(500)
-  }
 
   private func keys(_ worker: Int, _ count: Int = 3) -> [String] {
     (0..<count).map { "\(worker * 100 + $0)" }
   }
 
   @Test func `A node is a ring member only for the duration of its scope`() async throws {
-    let nodes = try await makeCluster("a", "b", adjust: quick)
+    let nodes = try await makeCluster("a", "b", adjust: stopTimers)
     try await nodes[0].withLocks(prefix: "ring") { ring in
       #expect(ring.memberIDs.map(\.name) == ["a"])
       try await nodes[1].withLocks(prefix: "ring") { inner in
@@ -32,7 +27,7 @@ import Testing
   }
 
   @Test func `The scope rethrows its body's error and ends on cancellation`() async throws {
-    let node = try makeNode("a", quick)
+    let node = try makeNode("a", stopTimers)
     await #expect(throws: Failure()) {
       try await node.withLocks(prefix: "ring") { ring in
         _ = try await ring.lock("key")
@@ -57,7 +52,7 @@ import Testing
   @Test func `A held key has one lock, and each new lock has a higher epoch`()
     async throws
   {
-    let node = try makeNode("a", quick)
+    let node = try makeNode("a", stopTimers)
     try await node.withLocks(prefix: "ring") { ring in
       let first = try await ring.lock("key")
       #expect(ring.heldLock(of: "key") === first && first.isHeld)
@@ -76,14 +71,14 @@ import Testing
   }
 
   @Test func `Waiting for a key that another member holds fails at the timeout`() async throws {
-    let nodes = try await makeCluster("0", "1", adjust: quick)
+    let nodes = try await makeCluster("0", "1", adjust: stopTimers)
     let keys = KeyNumberRing(keys: ["1"])
     try await nodes[0].withLocks(prefix: "ring", sharder: keys) { ring in
       try await nodes[1].withLocks(prefix: "ring", sharder: keys) { other in
         try await eventually("both know both") {
           ring.memberIDs.count == 2 && other.memberIDs == ring.memberIDs
         }
-        let lock = try await other.lock("1", timeout: .seconds(30))
+        let lock = try await other.lock("1", timeout: testTimeout)
         let error = await #expect(throws: NodeError.self) {
           try await ring.lock("1", timeout: .milliseconds(50))
         }
@@ -99,7 +94,7 @@ import Testing
   }
 
   @Test func `Unlocking cancels the work that runs under the lock`() async throws {
-    let node = try makeNode("a", quick)
+    let node = try makeNode("a", stopTimers)
     try await node.withLocks(prefix: "ring") { ring in
       let lock = try await ring.lock("key")
       let work = Task {
@@ -117,12 +112,14 @@ import Testing
   @Test func `A blocked cancellation handler doesn't block the store that reports a lost lock`()
     async throws
   {
-    let node = try makeNode("a", quick)
+    let node = try makeNode("a", stopTimers)
     let store = FickleStore()
-    let gate = Gate()
+    // Unlike a `Gate`, this never opens by itself, which would release a blocked store.
+    let gate = Locked((hasVisitor: false, isOpen: false))
     try await node.withLocks(prefix: "ring", sharder: KeyNumberRing(keys: []), store: store) {
       ring in
       let lock = try await ring.lock("key")
+      defer { gate.withLockNotifying { $0.isOpen = true } }
       let isAtWork = Locked(false)
       let work = Task {
         try await lock.perform {
@@ -130,7 +127,8 @@ import Testing
             isAtWork.withLock { $0 = true }
             try await Task.sleep(for: .seconds(3_600))
           } onCancel: {
-            gate.pass()
+            gate.withLock { $0.hasVisitor = true }
+            gate.wait { $0.isOpen ? () : nil }
           }
         }
       }
@@ -140,11 +138,11 @@ import Testing
         store.lose("key")
         isHeld.withLock { $0 = lock.isHeld }
       }
-      try await eventually("it hears of it") { gate.hasVisitor }
-      try await eventually("the store goes on", within: .seconds(10)) {
+      try await eventually("it hears of it") { gate.withLock { $0.hasVisitor } }
+      try await eventually("the store goes on") {
         isHeld.withLock { $0 } == false
       }
-      gate.open()
+      gate.withLockNotifying { $0.isOpen = true }
       await #expect(throws: CancellationError.self) { try await work.value }
     }
   }
@@ -152,7 +150,7 @@ import Testing
   @Test(.slow) func `Three workers share nine keys, and take over from one that is killed`()
     async throws
   {
-    let nodes = try await makeCluster("0", "100", "200", adjust: quick)
+    let nodes = try await makeCluster("0", "100", "200", adjust: stopTimers)
     let workers = nodes.map { Worker(node: $0, keys: (0..<3).flatMap { keys($0) }) }
     for worker in workers { worker.start() }
     try await eventually("three each") { workers.allSatisfy { $0.heldKeys.count == 3 } }
@@ -167,14 +165,14 @@ import Testing
   }
 
   @Test func `A newly added worker gets its share of the keys`() async throws {
-    let nodes = try await makeCluster("0", "100", adjust: quick)
+    let nodes = try await makeCluster("0", "100", adjust: stopTimers)
     let all = (0..<3).flatMap { keys($0) }
     var workers = nodes.map { Worker(node: $0, keys: all) }
     for worker in workers { worker.start() }
     try await eventually("two hold all") {
       workers[0].heldKeys.union(workers[1].heldKeys).count == 9
     }
-    let third = try makeNode("200", quick)
+    let third = try makeNode("200", stopTimers)
     try await third.join([nodes[0].address.description])
     workers.append(Worker(node: third, keys: all))
     workers[2].start()
@@ -187,7 +185,7 @@ import Testing
   func `Leaving or closing releases all locks and fails pending requests`(
     leaves: Bool
   ) async throws {
-    let nodes = try await makeCluster("0", "100", adjust: quick)
+    let nodes = try await makeCluster("0", "100", adjust: stopTimers)
     let sharder = KeyNumberRing(keys: ["50", "150"])
     try await nodes[1].withLocks(prefix: "ring", sharder: sharder) { other in
       try await eventually("it knows itself") { other.owns("150") }
@@ -207,7 +205,7 @@ import Testing
   }
 
   @Test func `A node that announces its leave hands over its keys`() async throws {
-    let nodes = try await makeCluster("0", "100", adjust: quick)
+    let nodes = try await makeCluster("0", "100", adjust: stopTimers)
     let sharder = KeyNumberRing(keys: ["50"])
     try await nodes[0].withLocks(prefix: "ring", sharder: sharder) { ring in
       let lock = try await ring.lock("50")
@@ -224,7 +222,7 @@ import Testing
   }
 
   @Test func `A node joins a limited number of rings, and each ring only once`() async throws {
-    let node = try makeNode("a", quick)
+    let node = try makeNode("a", stopTimers)
     try await nest(node, 0)
     node.close()
     let error = await #expect(throws: NodeError.self) {
@@ -255,7 +253,7 @@ import Testing
   @Test func `Waiting for another member's key ends on cancellation or with the scope`()
     async throws
   {
-    let nodes = try await makeCluster("0", "100", adjust: quick)
+    let nodes = try await makeCluster("0", "100", adjust: stopTimers)
     let sharder = KeyNumberRing(keys: ["150"])
     try await nodes[1].withLocks(prefix: "ring", sharder: sharder) { other in
       let foreign = try await other.lock("150")

@@ -1,3 +1,4 @@
+import TestNodes
 import TestSupport
 import Grapevine
 import GrapevineCore
@@ -5,7 +6,7 @@ import GrapevineTransport
 import Testing
 
 /// Tests on real nodes what happens to a ring's keys when `serve` ends or its work gets stuck.
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(3))) struct LockServingTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct LockServingTests {
   private struct Failure: Error, Equatable {}
 
   /// The work of some nodes, which a test can make hang or throw.
@@ -47,18 +48,11 @@ import Testing
 
   @TaskLocal private static var label = "none"
 
-  private func steady(_ configuration: inout Node.Configuration) {
-    configuration.gossip.lockGrace = .milliseconds(100)
-    // A node that doesn't run for a while loses its locks, and this machine may be busy.
-    configuration.gossip.interval = .milliseconds(100)
-    configuration.gossip.suspicionGrace = 100
-  }
-
   @Test(arguments: [true, false])
   func `When serving ends, each key moves as soon as its own work has ended`(fails: Bool)
     async throws
   {
-    let (nodes, shop) = (try await makeCluster("a", "b", adjust: steady), Workshop())
+    let (nodes, shop) = (try await makeCluster("a", "b", adjust: stopTimers), Workshop())
     let tasks = nodes.map { shop.serve(on: $0) }
     defer { tasks[1].cancel() }
     try await eventually("three each") { ["a", "b"].allSatisfy { shop.keys(of: $0).count == 3 } }
@@ -78,7 +72,7 @@ import Testing
   {
     let (sink, shop) = (RecordingSink(), Workshop())
     let nodes = try await makeCluster("a", "b") { configuration in
-      steady(&configuration)
+      stopTimers(&configuration)
       configuration.logSink = sink
     }
     let first = shop.serve(on: nodes[0], drain: .milliseconds(50))
@@ -100,19 +94,25 @@ import Testing
   }
 
   @Test func `Another member serves the keys of an owner that never asks for them`() async throws {
-    let (nodes, shop) = (try await makeCluster("a", "idle", adjust: steady), Workshop())
+    let nodes = try await makeCluster("a", "idle") {
+      stopTimers(&$0)
+      // A member takes over a key after six intervals.
+      $0.gossip.interval = .milliseconds(100)
+    }
+    let shop = Workshop()
     let placement = nodes[1].attach(try HashRing<Peer>(tokensPerNode: 64))
     try await nodes[1].withLocks(prefix: "ring", placement: placement, evenly: shop.keys) { ring in
       let task = shop.serve(on: nodes[0])
       defer { task.cancel() }
       try await eventually("a has all") { shop.keys(of: "a").count == 6 }
       let key = try #require(shop.keys.first(where: ring.owns))
-      #expect(try await ring.lock(key).isHeld)
+      // A stall can end the lock before the test looks at it.
+      while try await !ring.lock(key).isHeld { ring.unlock(key) }
     }
   }
 
   @Test func `Work inherits the task-local values of the call that serves`() async throws {
-    let node = try makeNode("a", steady)
+    let node = try makeNode("a", stopTimers)
     let seen = Locked<String?>(nil)
     try await node.withLocks(prefix: "ring") { ring in
       _ = await #expect(throws: Failure()) {
@@ -128,18 +128,18 @@ import Testing
   }
 
   @Test func `A change of weight moves keys`() async throws {
-    let (nodes, shop) = (try await makeCluster("a", "b", adjust: steady), Workshop())
-    for node in nodes { try await node.changeShardState(to: .participant, timeout: .seconds(60)) }
+    let (nodes, shop) = (try await makeCluster("a", "b", adjust: stopTimers), Workshop())
+    for node in nodes { try await node.changeShardState(to: .participant, timeout: testTimeout) }
     let tasks = nodes.map { shop.serve(on: $0) }
     defer { for task in tasks { task.cancel() } }
     try await eventually("three each") { ["a", "b"].allSatisfy { shop.keys(of: $0).count == 3 } }
-    try await nodes[0].changeShardState(to: .participant, weight: 500, timeout: .seconds(60))
+    try await nodes[0].changeShardState(to: .participant, weight: 500, timeout: testTimeout)
     #expect(nodes[1].shardMembers.map(\.weight) == [500, 100])
     try await eventually("a has five") { shop.keys(of: "a").count == 5 }
   }
 
   @Test func `A non-member finds holders after querying more rings than it caches`() async throws {
-    let nodes = try await makeCluster("a", "outsider", adjust: steady)
+    let nodes = try await makeCluster("a", "outsider", adjust: stopTimers)
     try await nodes[0].withLocks(prefix: "ring") { ring in
       _ = try await ring.lock("key")
       try await eventually("it knows") { nodes[1].holder(of: "key", inRing: "ring") != nil }

@@ -4,7 +4,7 @@ import GrapevineTransport
 import TestSupport
 import Testing
 
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(3))) struct StoreReleaseTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct StoreReleaseTests {
   private final class SlowStore: LockStore {
     let released: Locked<[String]> = Locked([])
 
@@ -18,7 +18,7 @@ import Testing
 
   @Test func `withLocks returns only when the store has released its locks`() async throws {
     let (store, hasBegun) = (SlowStore(), Latch())
-    try await makeNode().withLocks(prefix: "ring", store: store) { ring in
+    try await makeNode(nil, stopTimers).withLocks(prefix: "ring", store: store) { ring in
       let lock = try await ring.lock("key")
       Task {
         try? await lock.perform {

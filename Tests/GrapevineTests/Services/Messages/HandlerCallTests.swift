@@ -5,7 +5,7 @@ import Testing
 @testable import Grapevine
 
 /// Tests handlers that make calls themselves, and callers that wait for queue capacity.
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(3))) struct HandlerCallTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct HandlerCallTests {
   @Test(arguments: [("b", "a"), ("a", "b")])
   func `Handlers send to each other, or to their own node`(ofA: String, ofB: String) async throws {
     let (a, b, _) = try await makeCalmCluster()

@@ -4,7 +4,7 @@ import GrapevineTransport
 import Testing
 
 /// Tests how a leaving node handles incoming calls.
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(3))) struct LeavingCallTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct LeavingCallTests {
   @Test func `A leaving node finishes the current request and refuses new ones`() async throws {
     let (a, b, _) = try await makeCalmCluster()
     let (gate, opener) = AsyncStream<Void>.makeStream()

@@ -8,6 +8,7 @@ func makeCalmCluster(
   adjust: (inout Node.Configuration) -> Void = { _ in }
 ) async throws -> (a: Node, b: Node, c: Node) {
   let nodes = try await makeCluster("a", "b", "c") {
+    keepConnections(&$0)
     $0.gossip.interval = .milliseconds(200)
     $0.gossip.suspicionGrace = 100
     $0.gossip.singleSuspicionGrace = 1_000

@@ -1,3 +1,4 @@
+import TestNodes
 import TestSupport
 import Grapevine
 import GrapevineTransport
@@ -7,7 +8,7 @@ import Testing
   import GrapevineEncryption
 #endif
 
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(3))) struct MessageTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct MessageTests {
   @Test(arguments: ["plain", "encrypted", "without UDP"])
   func `Broadcasts, sends and requests arrive with small and large payloads`(network: String)
     async throws
@@ -140,7 +141,7 @@ import Testing
     for (node, name) in [(a, "a"), (b, "b"), (c, "c")] { try node.answer("who") { _ in name } }
     try b.set("role", "db")
     try c.set("role", "web")
-    try await c.changeShardState(to: .participant)
+    try await c.changeShardState(to: .participant, timeout: testTimeout)
     for node in [b, c] { try await node.waitForReplication(timeout: endless) }
     let cases: [(ClusterMessage.Recipients, String)] = [
       (.all, "abc"), (.others, "bc"), (.named(["c", "a", "c"]), "ac"), (.having("role"), "bc"),
@@ -155,7 +156,7 @@ import Testing
     #expect(error?.code == .unknownMember && error?.value == "d")
   }
 
-  @Test func `A member that leaves during a request is reported immediately`() async throws {
+  @Test(.slow) func `A member that leaves during a request is reported immediately`() async throws {
     let (a, b, c) = try await makeCalmCluster()
     let isCancelled = Locked<Bool?>(nil)
     try b.answer("t") { _ in

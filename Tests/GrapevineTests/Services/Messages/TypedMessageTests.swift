@@ -30,7 +30,8 @@ import Testing
           #expect("\(received)" == "\(request)")
           return answer
         }
-        #expect("\(try await node.ask(question, request, to: node.name))" == "\(answer)")
+        let received = try await node.ask(question, request, to: node.name, timeout: testTimeout)
+        #expect("\(received)" == "\(answer)")
       }
       try await check(ClusterQuestion<Void, Void>("q"), (), ())
       try await check(ClusterQuestion<Void, Int>("q"), (), 1)
@@ -83,7 +84,7 @@ import Testing
 
   @Test func `A receiver skips a message that doesn't decode, and handles later ones`() async throws
   {
-    try await withTestCluster(size: 2, configure: tolerateStalls) { cluster in
+    try await withTestCluster(size: 2, configure: stopTimers) { cluster in
       let (a, b, topic) = (cluster.nodes[0], cluster.nodes[1], ClusterTopic<Instance>("t"))
       let seen = Locked<[String]>([])
       try b.receive(topic) { value, sender in
@@ -103,7 +104,7 @@ import Testing
   }
 
   @Test func `A send succeeds if one of its receivers can decode it`() async throws {
-    try await withTestCluster(size: 2, configure: tolerateStalls) { cluster in
+    try await withTestCluster(size: 2, configure: stopTimers) { cluster in
       let (a, b) = (cluster.nodes[0], cluster.nodes[1])
       let seen = Locked<[String]>([])
       try b.receive(ClusterTopic<Int>("t")) { value, _ in seen.withLock { $0.append("\(value)") } }
@@ -119,7 +120,7 @@ import Testing
   }
 
   @Test func `A typed receiver that is busy with a call still judges each send`() async throws {
-    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+    try await withTestCluster(size: 1, configure: stopTimers) { cluster in
       let (node, topic) = (cluster.nodes[0], ClusterTopic<Int>("t"))
       let seen = Locked<[String]>([])
       try node.receive(topic) { [weak node] value, _ in
@@ -140,7 +141,7 @@ import Testing
   @Test func `A question to one member returns its answer, or throws the reason for the failure`()
     async throws
   {
-    try await withTestCluster(size: 2, configure: tolerateStalls) { cluster in
+    try await withTestCluster(size: 2, configure: stopTimers) { cluster in
       let (a, b) = (cluster.nodes[0], cluster.nodes[1])
       let double = ClusterQuestion<Int, Int>("q")
       func failure<Request, Answer>(
@@ -161,7 +162,7 @@ import Testing
   }
 
   @Test func `A question to many lists an answer that doesn't decode as missing`() async throws {
-    try await withTestCluster(size: 3, configure: tolerateStalls) { cluster in
+    try await withTestCluster(size: 3, configure: stopTimers) { cluster in
       let (nodes, question) = (cluster.nodes, ClusterQuestion<Void, Instance>("q"))
       try nodes[0].answer(question) { _, _ in Instance(url: "x") }
       try nodes[1].answer("q") { _ in "an older format" }

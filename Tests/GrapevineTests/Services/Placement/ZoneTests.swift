@@ -21,7 +21,10 @@ import Testing
 
   @Test func `Members, views and sharders know the zones`() async throws {
     let zones: [String: String] = ["node-1": "a\n", "node-2": "a", "node-3": "b"]
-    let configure: @Sendable (inout Node.Configuration) -> Void = { $0.zone = zones[$0.name ?? ""] }
+    let configure: @Sendable (inout Node.Configuration) -> Void = {
+      stopTimers(&$0)
+      $0.zone = zones[$0.name ?? ""]
+    }
     try await withTestCluster(size: 4, configure: configure) { cluster in
       let (node, key) = (cluster.nodes[2], ClusterKey<Int>("key"))
       for node in cluster.nodes {

@@ -14,7 +14,7 @@ import Testing
     async throws
   {
     let handling = orders ? RequestHandling<Int>() : .init(concurrencyLimit: 1, ordersKeys: false)
-    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+    try await withTestCluster(size: 1, configure: stopTimers) { cluster in
       cluster.run { node in
         try await node.serve(service, handling: handling) { _ in
           Locked(0)
@@ -37,7 +37,7 @@ import Testing
 
   @Test func `Reads of a key run side by side, and a write waits for them`() async throws {
     let (readerCount, mayEnd): (Locked<Int>, Locked<Bool>) = (Locked(0), Locked(false))
-    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+    try await withTestCluster(size: 1, configure: stopTimers) { cluster in
       cluster.run { node in
         try await node.serve(service, handling: .init(onlyReads: { $0 == 0 })) { _ in
         } answer: { _, _, request in
@@ -62,7 +62,7 @@ import Testing
 
   @Test func `An ordered key can ask itself through another key and another member`() async throws {
     let relay = ClusterQuestion<Int, Int>("relay")
-    try await withTestCluster(size: 2, configure: tolerateStalls) { cluster in
+    try await withTestCluster(size: 2, configure: stopTimers) { cluster in
       let (server, other) = (cluster.nodes[0], cluster.nodes[1])
       try other.answer(relay) { count, _ in
         try await other.ask(service, count, key: "\(count % 2)", timeout: testTimeout)
@@ -81,7 +81,7 @@ import Testing
 
   @Test func `A handler lends its turn to a child task, but not to a new task`() async throws {
     let steps = Locked<[Int]>([])
-    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+    try await withTestCluster(size: 1, configure: stopTimers) { cluster in
       cluster.run { node in
         try await node.serve(service) { _ in
         } answer: { _, key, step in
@@ -102,7 +102,7 @@ import Testing
   @Test func `A poll that times out is cancelled quietly, and its shard stays loaded`() async throws
   {
     let endCount = Locked(0)
-    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+    try await withTestCluster(size: 1, configure: stopTimers) { cluster in
       cluster.run { node in
         try await node.serve(service, handling: .init(onlyWaits: { $0 > 0 }), drain: .seconds(600))
         {
@@ -124,7 +124,7 @@ import Testing
   }
 
   @Test func `Handlers see the task-local values of the call that registered them`() async throws {
-    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+    try await withTestCluster(size: 1, configure: stopTimers) { cluster in
       cluster.run { node in
         try await Self.$tenant.withValue(7) {
           try await node.serve(service, load: { _ in }, answer: { _, _, _ in Self.tenant })

@@ -32,7 +32,7 @@ import Testing
     return sizes
   }
 
-  @Test(arguments: [1, 300_000])
+  @Test(.slow, arguments: [1, 300_000])
   func `A shard's state moves with it through a rollout`(count: Int) async throws {
     try await withTestCluster(size: 2, configure: tolerateStalls) { cluster in
       cluster.run { try await serve(on: $0) }
@@ -48,7 +48,7 @@ import Testing
   }
 
   @Test func `After a crash, load gets no state, although an earlier holder runs`() async throws {
-    try await withTestCluster(size: 3, configure: tolerateStalls) { cluster in
+    try await withTestCluster(size: 3, configure: stopTimers) { cluster in
       let (first, second) = (cluster.nodes[0], cluster.nodes[1])
       let earlier = Task { try await serve(on: first) }
       _ = try await sizes(adding: 1, asking: first)
@@ -70,7 +70,10 @@ import Testing
 
   @Test func `The last server warns that its state ends`() async throws {
     let warnings = Warnings()
-    try await withTestCluster(size: 1, configure: warnings.configure) { cluster in
+    try await withTestCluster(size: 1) {
+      stopTimers(&$0)
+      $0.logSink = warnings
+    } _: { cluster in
       let node = cluster.nodes[0]
       let server = Task { try await serve(on: node) }
       _ = try await sizes(adding: 1, asking: node)
@@ -83,7 +86,7 @@ import Testing
   }
 
   @Test func `A server whose load fails gives the state back`() async throws {
-    try await withTestCluster(size: 2, configure: tolerateStalls) { cluster in
+    try await withTestCluster(size: 2, configure: stopTimers) { cluster in
       let (first, second) = (cluster.nodes[0], cluster.nodes[1])
       let healthy = Task { try await serve(on: first) }
       _ = try await sizes(adding: 1, asking: first)

@@ -46,7 +46,8 @@ import Testing
     return (cluster.nodes[0], other)
   }
 
-  @Test func `Counters that are saved only when they move miss no request in a rolling update`()
+  @Test(.slow)
+  func `Counters that are saved only when they move miss no request in a rolling update`()
     async throws
   {
     let counters = ClusterQuestion<Void, Int>("count").sharded(into: 8)
@@ -90,17 +91,17 @@ import Testing
   }
 
   @Test func `A move waits for a slow key, and serves the other keys meanwhile`() async throws {
-    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+    try await withTestCluster(size: 1, configure: stopTimers) { cluster in
       let (holder, other) = try await start(cluster)
       async let slow = ask(other, "slow")
       try await cluster.until(timeout: testTimeout) { latch.arrivals == 1 }
       let lock = try #require(holder.joinedRings.withLock { Array($0) }[0].heldLock(of: "who-0"))
-      async let report = holder.leave()
+      try holder.announceLeaving()
       try await cluster.until(timeout: testTimeout) { lock.isDraining }
       #expect(try await ask(other, "quick") == holder.name)
       latch.open()
       #expect(try await slow == holder.name)
-      _ = try await report
+      try await cluster.until(timeout: testTimeout) { !lock.isHeld }
       #expect(try await ask(other, "slow") == other.name)
     }
   }
@@ -126,7 +127,7 @@ import Testing
   @Test func `A request that outlasts the drain period is not acknowledged after the unload`()
     async throws
   {
-    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+    try await withTestCluster(size: 1, configure: stopTimers) { cluster in
       let node = cluster.nodes[0]
       let request = Task { try await failure(node, "slow") }
       try await node.serve(single, drain: .seconds(1)) { _ in
@@ -144,7 +145,7 @@ import Testing
 
   @Test func `A key with more requests than any limit delays no other key`() async throws {
     let configure: @Sendable (inout Node.Configuration) -> Void = {
-      tolerateStalls(&$0)
+      stopTimers(&$0)
       ($0.watcherQueueLimit, $0.gossip.messages.callLimit) = (30, 4)
     }
     try await withTestCluster(size: 1, configure: configure) { cluster in
@@ -161,7 +162,7 @@ import Testing
   @Test func `A request and its answer may have a whole MiB, whatever the key`() async throws {
     let echo = ClusterQuestion<[UInt8], [UInt8]>("echo").sharded(into: 1)
     let request = (0..<ClusterMessage.payloadSizeLimit).map { UInt8($0 % 251) }
-    try await withTestCluster(size: 2, configure: tolerateStalls) { cluster in
+    try await withTestCluster(size: 2, configure: stopTimers) { cluster in
       let (holder, caller) = (cluster.nodes[0], cluster.nodes[1])
       let server = Task { try await holder.serve(echo, load: { _ in }, answer: { $2 }) }
       defer { server.cancel() }
@@ -198,7 +199,7 @@ import Testing
   }
 
   @Test func `An answer is withheld if the lock has ended during the request`() async throws {
-    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+    try await withTestCluster(size: 1, configure: stopTimers) { cluster in
       cluster.run { node in
         try await node.serve(single) {
           $0
@@ -219,7 +220,10 @@ import Testing
   func `A request waits for a holder, and for a load that fails at first`(renews: Bool) async throws
   {
     let (warnings, attempts) = (Warnings(), Locked(0))
-    try await withTestCluster(size: 1, configure: warnings.configure) { cluster in
+    try await withTestCluster(size: 1) {
+      stopTimers(&$0)
+      $0.logSink = warnings
+    } _: { cluster in
       let early = try await failure(cluster.nodes[0], "k", timeout: .milliseconds(10))
       #expect(early.code == .notHandled && !early.mayHaveBeenHandled && early.value == "k")
       async let answer = ask(cluster.nodes[0], "k")
@@ -239,7 +243,7 @@ import Testing
   }
 
   @Test func `Wrong numbers of shards and oversized keys are refused`() async throws {
-    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+    try await withTestCluster(size: 1, configure: stopTimers) { cluster in
       let server = cluster.nodes[0]
       cluster.run { if $0 === server { try await serveName(on: $0) } }
       _ = try await ask(server, String(repeating: "k", count: 65_535))
@@ -278,7 +282,7 @@ import Testing
 
   @Test func `A request can ask its own key while the shard waits to move`() async throws {
     let countdown = ClusterQuestion<Int, Int>("countdown").sharded(into: 1)
-    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+    try await withTestCluster(size: 1, configure: stopTimers) { cluster in
       let node = cluster.nodes[0]
       async let depth = node.ask(countdown, 3, key: "k", timeout: testTimeout)
       try await node.serve(countdown, drain: .seconds(600)) {
@@ -286,7 +290,8 @@ import Testing
       } answer: { lock, key, count in
         try node.announceLeaving()
         try await cluster.until(timeout: testTimeout) { lock.isDraining }
-        return count == 0 ? 0 : try await node.ask(countdown, count - 1, key: key) + 1
+        return count == 0
+          ? 0 : try await node.ask(countdown, count - 1, key: key, timeout: testTimeout) + 1
       }
       #expect(try await depth == 3)
     }
@@ -295,7 +300,7 @@ import Testing
   @Test(arguments: [false, true])
   func `A caller's timeout leaves the memory equal to the storage`(isStuck: Bool) async throws {
     let (stored, endCount, loadCount) = (Locked(0), Locked(0), Locked(0))
-    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+    try await withTestCluster(size: 1, configure: stopTimers) { cluster in
       cluster.run { node in
         try await node.serve(single, drain: isStuck ? .seconds(1) : testTimeout) { _ in
           loadCount.withLock { $0 += 1 }
@@ -304,7 +309,9 @@ import Testing
           guard key == "add" else { return "\(memory.withLock { $0 })" }
           defer { endCount.withLock { $0 += 1 } }
           stored.withLock { $0 += 1 }
-          try await Task.sleep(for: isStuck ? testTimeout : .milliseconds(300))
+          // The handler must outlast the caller's timeout.
+          if !isStuck { await latch.pass() }
+          try await Task.sleep(for: isStuck ? testTimeout : .milliseconds(200))
           memory.withLock { $0 += 1 }
           return ""
         }
@@ -312,6 +319,7 @@ import Testing
       while stored.withLock({ $0 }) == 0 {
         _ = try await failure(cluster.nodes[0], "add", timeout: .milliseconds(100))
       }
+      latch.open()
       try await cluster.until(timeout: testTimeout) {
         endCount.withLock { $0 } == stored.withLock { $0 }
           && loadCount.withLock { $0 > 1 } == isStuck
@@ -321,7 +329,7 @@ import Testing
   }
 
   @Test func `An unload that asks its own shard is refused`() async throws {
-    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+    try await withTestCluster(size: 1, configure: stopTimers) { cluster in
       let (node, reason) = (cluster.nodes[0], Locked<String?>(nil))
       try await node.serve(single, drain: .seconds(600)) { _ in
         try node.announceLeaving()
@@ -337,7 +345,7 @@ import Testing
 
   @Test func `A crashed test node unloads no shard`() async throws {
     let unloadCount = Locked(0)
-    try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
+    try await withTestCluster(size: 1, configure: stopTimers) { cluster in
       cluster.run { node in
         try await node.serve(single) { _ in
         } answer: { _, key, _ in
