@@ -10,8 +10,13 @@ import Testing
 @Suite(.inTurn, .timeLimit(.minutes(5))) struct FailureReportTests {
   private let warnings: Warnings = Warnings()
 
+  @Sendable private func configure(_ configuration: inout Node.Configuration) {
+    stopTimers(&configuration)
+    configuration.logSink = warnings
+  }
+
   @Test func `Each failed handler is counted, and one of each topic is logged`() async throws {
-    try await withTestCluster(size: 1, configure: warnings.configure) { cluster in
+    try await withTestCluster(size: 1, configure: configure) { cluster in
       let (node, count) = (cluster.nodes[0], ProblemList.kindLimit + 1)
       let question = ClusterQuestion<Int, Int>("topic-0")
       try node.answer(question) { _, _ in throw JoinFailure.busy }
@@ -34,7 +39,7 @@ import Testing
   }
 
   @Test func `Only a handler that its caller's timeout cancels is told so`() async throws {
-    try await withTestCluster(size: 1, configure: warnings.configure) { cluster in
+    try await withTestCluster(size: 1, configure: configure) { cluster in
       let node = cluster.nodes[0]
       let (slow, broken) = (ClusterQuestion<Int, Int>("slow"), ClusterQuestion<Int, Int>("broken"))
       try node.answer(broken) { _, _ in throw JoinFailure.busy }
@@ -58,7 +63,7 @@ import Testing
   @Test func `A server that can't load isn't ready, and fails no request`() async throws {
     let (who, isBroken) = (ClusterQuestion<Void, String>("who").sharded(into: 4), Locked(true))
     let configure: @Sendable (inout Node.Configuration) -> Void = {
-      warnings.configure(&$0)
+      self.configure(&$0)
       $0.statusPage = .embedded
     }
     try await withTestCluster(size: 1, configure: configure) { cluster in
@@ -82,9 +87,9 @@ import Testing
     }
   }
 
-  @Test func `A receiver that hangs is counted and logged`() async throws {
+  @Test(.slow) func `A receiver that hangs is counted and logged`() async throws {
     let latch = Latch()
-    try await withTestCluster(size: 1, configure: warnings.configure) { cluster in
+    try await withTestCluster(size: 1, configure: configure) { cluster in
       defer { latch.open() }
       let node = cluster.nodes[0]
       try node.receive("jobs") { if $0.text == "hang" { await latch.pass() } }
@@ -109,7 +114,7 @@ import Testing
 
       func release(_ key: String, epoch: UInt64) {}
     }
-    try await withTestCluster(size: 1, configure: warnings.configure) { cluster in
+    try await withTestCluster(size: 1, configure: configure) { cluster in
       try await cluster.nodes[0].lead("cron", store: Store()) { #expect($0.epoch == 7) }
       #expect(cluster.nodes[0].metrics.failures.failedAcquisitions == 1)
       try await cluster.until(timeout: testTimeout) { warnings.count(of: "the lock store") == 1 }
@@ -118,7 +123,7 @@ import Testing
 
   @Test func `The log reports a watcher while it blocks`() async throws {
     let isFree = Locked(false)
-    try await withTestCluster(size: 2, configure: warnings.configure) { cluster in
+    try await withTestCluster(size: 2, configure: configure) { cluster in
       defer { isFree.withLockNotifying { $0 = true } }
       cluster.nodes[0].watch(.keySet) { _ in isFree.wait { $0 ? () : nil } }
       for number in 0... {

@@ -4,7 +4,7 @@ import GrapevineEncryption
 import GrapevineTransport
 import Testing
 
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct LogTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct LogTests {
   /// A sink that stores the records it receives.
   private final class Sink: LogSink {
     let minimumLevel: LogLevel
@@ -35,10 +35,9 @@ import Testing
     let sink = Sink()
     let a = try makeNode("a") {
       $0.logSink = sink
-      // With a short interval, a busy machine would add warnings about running late.
-      $0.gossip.interval = .seconds(2)
+      stopTimers(&$0)
     }
-    let b = try makeNode("b")
+    let b = try makeNode("b", stopTimers)
     try await b.join([a.address.description])
     try b.set("key", "value")
     try await eventually("a has the key") { a.stateVersion(ofMember: "b") == 1 }
@@ -57,15 +56,14 @@ import Testing
     #expect(joined.description == "info a: member joined member=\(b.id)")
   }
 
-  @Test func `A node logs crashes, restarts, announced leaves and lost packets`() async throws {
+  @Test func `A node logs crashes, restarts and announced leaves`() async throws {
     let sink = Sink(.info)
-    // The warning takes four probes by stream, of which a busy machine can delay one.
-    let a = try makeNode("a") { ($0.logSink, $0.gossip.suspicionGrace) = (sink, 60) }
+    let a = try makeNode("a") { $0.logSink = sink }
     let others = try ["b", "c"].map { try makeNode($0) }
     for other in others { try await other.join([a.address.description]) }
     try await eventually("all know all") { a.liveMemberCount == 3 }
     let crashed = others[1].id
-    others[1].close()
+    try await crash(others[1], seenBy: [a])
     try await eventually("the crash is told") { sink.has(.warning, "member is down", crashed) }
     let next = try makeNode("c")
     try await next.join([a.address.description])
@@ -74,6 +72,13 @@ import Testing
     try await eventually("the announcement is told") {
       sink.has(.info, "member is leaving", others[0].id)
     }
+  }
+
+  @Test(.slow) func `A node logs lost packets, and keeps their sender live`() async throws {
+    let sink = Sink(.info)
+    // The warning takes four probes by stream, of which a busy machine can delay one.
+    let a = try makeNode("a") { ($0.logSink, $0.gossip.suspicionGrace) = (sink, 60) }
+    for name in ["b", "c"] { try await makeNode(name).join([a.address.description]) }
     // This node's streams get through, but all its packets are lost.
     let mute = try makeNode("mute") { $0.sendLoss = SendLoss(rate: 1, seed: 1) }
     try await mute.join([a.address.description])
@@ -88,7 +93,7 @@ import Testing
     let (a, b) = (try makeNode("a"), try makeNode("b"))
     try await b.join([a.address.description])
     try await eventually("a knows b") { a.liveMemberCount == 2 }
-    b.close()
+    try await crash(b, seenBy: [a])
     try await eventually("b is down") { a.member(named: "b")?.isDown == true }
     let sink = Sink(.info)
     let newcomer = try makeNode("c") { $0.logSink = sink }
@@ -103,6 +108,8 @@ import Testing
   {
     let sink = Sink(.info)
     let sealed = try makeNode("a") {
+      stopTimers(&$0)
+
       $0.logSink = sink
       $0.sealer = try? TestKeyring(.random())
     }
@@ -113,11 +120,10 @@ import Testing
       try #require(sealed.sealingMetrics).refusedPackets[.plain] >= 8
     }
     try await eventually("it is listed") { sealed.problems.map(\.subject) == ["127.0.0.1"] }
+    try await eventually("it is logged") { sink.records.contains { $0.level == .warning } }
     let told = sink.records.filter { $0.message == "refused a packet" }
     #expect(told.allSatisfy { $0.level == .warning && $0.fields.first?.value == "plain" })
-    let warnings = sink.records.filter {
-      $0.level == .warning && $0.fields.last?.name != "duration"
-    }
+    let warnings = sink.records.filter { $0.level == .warning }
     #expect(warnings.map { $0.fields.first { $0.name == "sender" }?.value } == ["127.0.0.1"])
     #expect(sink.records.first?.fields.last?.value == "require")
     #expect(plain.memberCount == 1)

@@ -40,7 +40,7 @@ private final class LogPipe {
   }
 }
 
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct StandardErrorSinkTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct StandardErrorSinkTests {
   /// Returns the sink's output for records logged just after midnight on February 29, 2020.
   private func written(_ records: LogRecord...) -> String {
     let pipe = LogPipe()

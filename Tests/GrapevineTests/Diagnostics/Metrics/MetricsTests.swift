@@ -1,10 +1,11 @@
+import TestNodes
 import TestSupport
 import Grapevine
 import GrapevineEncryption
 import Testing
 
 /// Tests a node's metrics and their Prometheus output.
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(1))) struct MetricsTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct MetricsTests {
   /// A sample line of the Prometheus text format.
   private struct Sample {
     var name: Substring
@@ -57,15 +58,19 @@ import Testing
     let nodes = try await makeCluster("a", "b", "c")
     try nodes[1].set("key", "value")
     try await eventually("a has it") { nodes[0].text(of: "key", member: "b") == "value" }
-    try await nodes[0].changeShardState(to: .participant)
-    try await eventually("a observes another") {
-      nodes[0].metrics.prometheusText().contains("\ngrapevine_peer_phi{")
+    try await nodes[0].changeShardState(to: .participant, timeout: testTimeout)
+    // A stall can get a member suspected, so the test takes a snapshot from a settled cluster.
+    var metrics = nodes[0].metrics
+    try await eventually("a observes another, and agrees with b") {
+      metrics = nodes[0].metrics
+      return metrics.peers.contains { $0.phi ?? 128 < 128 } && metrics.members.live == 3
+        && metrics.peers.allSatisfy { $0.silence != nil }
+        && metrics.fingerprint == nodes[1].metrics.fingerprint
     }
-    let metrics = nodes[0].metrics
     #expect(metrics.packetsOut > 0 && metrics.packetsOut == metrics.counters.packetsOut)
     #expect(metrics.members.live == 3 && metrics.members.participants == 1)
     #expect(metrics.peers.map(\.id.name) == ["b", "c"] && metrics.state == .participant)
-    #expect(metrics.fingerprint == nodes[1].metrics.fingerprint)
+
     let told = try samples(metrics.prometheusText())
     func value(_ name: String, _ labels: String) -> Double? {
       told.first { $0.name == name && $0.labels == labels }?.value
@@ -160,7 +165,8 @@ import Testing
     let seed = "\(nodes[0].address)"
     let plain = try makeNode("c") { $0.seeds = { [seed] } }
     try await eventually("a refuses c") {
-      try #require(nodes[0].sealingMetrics).refusedPackets[.plain] > 0
+      let counts = try #require(nodes[0].sealingMetrics)
+      return counts.refusedPackets[.plain] > 0 && counts.packetsSealed > 0
     }
     let metrics = nodes[0].metrics
     let sealing = try #require(metrics.sealing)

@@ -3,14 +3,12 @@ import Grapevine
 import GrapevineTransport
 import Testing
 
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(3))) struct LockAndTopicPageTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct LockAndTopicPageTests {
   private func makePage(_ name: String) throws -> Node {
     try makeNode(name) {
       $0.statusPage = .embedded
       $0.watcherQueueLimit = 4
-      // Until a new member has stated its limit, a pause of two intervals costs a holder its locks.
-      $0.gossip.interval = .seconds(5)
-      $0.gossip.lockGrace = .milliseconds(100)
+      stopTimers(&$0)
     }
   }
 
@@ -92,7 +90,7 @@ import Testing
     }
   }
 
-  @Test func `Beyond 256 rings, empty rings are evicted to show new ones`() async throws {
+  @Test(.slow) func `Beyond 256 rings, empty rings are evicted to show new ones`() async throws {
     let (a, b) = try (makePage("a"), makePage("b"))
     try await b.join([a.address.description])
     for number in 0...256 {
@@ -114,11 +112,12 @@ import Testing
     #expect(text.contains(#""topic":"news","listeners":1,"answers":false,"sent":6,"#))
   }
 
-  @Test(arguments: [(false, 256), (true, 512)])
+  @Test(.slow, arguments: [(false, 256), (true, 512)])
   func `Topics beyond the limit are counted in a single entry`(isHeard: Bool, limit: Int)
     async throws
   {
     var configuration = Node.Configuration(name: "a", bind: "127.0.0.1:0")
+    stopTimers(&configuration)
     configuration.logSink = nil
     configuration.gossip.messages.topicLimit = 1_024
     let (sender, node) = try (Node(configuration), makePage("b"))

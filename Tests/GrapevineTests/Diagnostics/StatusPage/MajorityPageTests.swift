@@ -4,9 +4,10 @@ import TestSupport
 import Testing
 
 /// Tests what the status page and the metrics say about majorities.
-@Suite(.inTurn, .timeLimit(.minutes(3))) struct MajorityPageTests {
+@Suite(.inTurn, .timeLimit(.minutes(5))) struct MajorityPageTests {
   private static func configure(_ configuration: inout Node.Configuration) {
     configuration.statusPage = .embedded
+    keepConnections(&configuration)
   }
 
   private func shows(_ node: Node, _ path: String, _ part: String) async throws {

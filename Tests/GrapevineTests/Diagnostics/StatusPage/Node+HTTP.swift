@@ -1,3 +1,4 @@
+import TestNodes
 import TestSupport
 import Grapevine
 import Testing
@@ -23,7 +24,9 @@ extension Node {
     let stream = RawStream(to: address)
     for piece in pieces { stream.sendAll(Array(piece.utf8)) }
     try await eventually("the node has answered") { stream.isEnded }
-    return PageAnswer(text: String(decoding: stream.readToEnd() ?? [], as: UTF8.self))
+    return PageAnswer(
+      text: String(decoding: stream.readToEnd(within: testTimeout) ?? [], as: UTF8.self)
+    )
   }
 
   /// Repeats the request until the response contains `part`.

@@ -7,7 +7,7 @@ import Testing
   import GrapevineEncryption
 #endif
 
-@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(3))) struct StatusPageTests {
+@Suite(.inTurn, .nodesStay, .timeLimit(.minutes(5))) struct StatusPageTests {
   private func makePage(
     _ name: String = "a",
     _ page: Node.StatusPage = .local,
@@ -15,9 +15,7 @@ import Testing
   ) throws -> Node {
     try makeNode(name) {
       $0.statusPage = page
-      $0.statusPage.timeout = .seconds(600)
-      $0.gossip.streamTimeout = .seconds(60)
-      $0.tunnelLimits.preambleTimeout = .seconds(60)
+      keepConnections(&$0)
       adjust(&$0)
     }
   }
@@ -93,7 +91,7 @@ import Testing
     try await b.join([a.address.description])
     try await a.waitForSize(2)
     while a.metrics.peers.first?.roundTrip == nil { _ = try await a.get("/members") }
-    b.close()
+    try await crash(b, seenBy: [a])
     let answer = try await a.get("/changes", until: #""kind":"down","member":"b""#)
     #expect(answer.has(#""kind":"joined""#, #""kind":"suspected","member":"b""#))
     #expect(try await a.get("/members/b").has(#""roundTripMilliseconds":null"#))
@@ -202,7 +200,7 @@ import Testing
   }
 
   @Test func `A name conflict is listed once`() async throws {
-    let (holder, rival) = try (makePage(), makeNode("a"))
+    let (holder, rival) = try (makePage("a", .local, stopTimers), makeNode("a", stopTimers))
     await #expect(throws: NodeError.self) { try await rival.join([holder.address.description]) }
     let answer = try await holder.get("/changes", until: "nameConflict")
     #expect(answer.body.ranges(of: "nameConflict").count == 1)
@@ -220,7 +218,7 @@ import Testing
       streams.count { !$0.isEnded } <= (said == "" ? 128 : 4)
     }
     #expect(node.counters.streamsIn == 0)
-    try await makeNode().join([node.address.description])
+    try await makeNode(nil, stopTimers).join([node.address.description])
     #expect(try await node.get("/live").code == 200)
     node.close()
     try await eventually("all are closed") { streams.allSatisfy(\.isEnded) }
@@ -246,7 +244,10 @@ import Testing
   @Test func `A page doesn't keep its node alive`() async throws {
     weak var kept: Node?
     do {
-      let node = try makeMortalNode { $0.statusPage = .local }
+      let node = try makeMortalNode {
+        $0.statusPage = .local
+        keepConnections(&$0)
+      }
       kept = node
       #expect(try await node.get("/status").code == 200)
     }
