@@ -17,12 +17,13 @@ its_programs_compile() {
 }
 
 its_packets_are_read() {
-  local page=$baseline_source/docs/internals/wire-format.md
-  local reading=("$debug_tests" --filter 'every documented')
+  local page=$PWD/$results/wire-format.md reading=("$debug_tests" --filter 'every documented')
+  # That example has a promise, which the baseline never sends.
+  sed '/^```vector reply-locks$/,/^```$/d' "$baseline_source/docs/internals/wire-format.md" >"$page"
   WIRE_FORMAT=$page tested_slowly "${reading[@]}"
   # The check must be able to fail: with packets of another version on the page.
-  sed 's/^67 01 /67 02 /' "$page" >"$results/wire-format.md"
-  WIRE_FORMAT=$PWD/$results/wire-format.md tests_fail "${reading[@]}"
+  sed -i 's/^67 01 /67 02 /' "$page"
+  WIRE_FORMAT=$page tests_fail "${reading[@]}"
 }
 
 build_baseline() {
