@@ -7,7 +7,7 @@ package let testTimeout: Duration = .seconds(120)
 /// Puts a node's timers out of reach of a stall of ten seconds.
 ///
 /// Such a stall causes no down member, lost lock or broken stream. A silent member is declared down
-/// after 15 s. Grace periods count in intervals, so a shorter interval tolerates only shorter stalls.
+/// after 15 s. Grace periods count in intervals, so a shorter interval tolerates less.
 @Sendable package func tolerateStalls(_ configuration: inout Node.Configuration) {
   configuration.gossip.interval = .milliseconds(150)
   configuration.gossip.suspicionGrace = 100
