@@ -1,6 +1,6 @@
 import Grapevine
 
-// `.ci/run examples` checks that the compiler gives the warning that the manual promises.
+// `.ci/run snippets` checks that the compiler gives the warning that the manual promises.
 struct Audit {}
 
 extension Audit: Watcher {

@@ -7,7 +7,7 @@ import GrapevineSwiftLog
 import GrapevineSwiftMetrics
 import GrapevineTracing
 
-// What the compiler says where a trait is off. `.ci/run examples` has it check that it finds the
+// What the compiler says where a trait is off. `.ci/run snippets` has it check that it finds the
 // errors that are noted here, and no others.
 
 struct Logger {}

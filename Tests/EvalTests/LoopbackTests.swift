@@ -37,7 +37,7 @@ import Testing
     options.loss = 0.1
     options.loops = 2
     options.isLive = scenario == .sync
-    // How fast a debug build writes depends on the machine; the stage `loopback` checks the rate.
+    // How fast a debug build writes depends on the machine; the stage `speed` checks the rate.
     let failures = try await measure(options).failures.filter { !$0.contains("less than 90 %") }
     #expect(failures.isEmpty)
   }
