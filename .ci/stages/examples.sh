@@ -16,6 +16,7 @@ once build_debug
 once build_examples
 in_real_time
 
+install .build/debug/grapevine "$examples"
 shows ThreeNodes '^web-2#.* is down$' '^1 of 1 acknowledged: web-1#'
 shows WorkSharding '^worker-. ends its work$'
 shows CacheInvalidation '^web-3 still caches ..user/2..$'
@@ -25,5 +26,5 @@ beside timeout 120 Tests/Scenes/first-program.sh "$examples/FirstProgram"
 beside timeout 300 Tests/Scenes/member-watcher.sh "$examples/MemberWatcher"
 beside timeout 300 Tests/Scenes/services.sh "$examples"
 beside timeout 300 Tests/Scenes/shared-state.sh "$examples"
-beside in_own_network timeout 120 docs/examples/three-terminals.sh "$PWD/.build/debug/grapevine"
+beside in_own_network timeout 120 docs/examples/three-terminals.sh "$examples/grapevine"
 wait_for_all

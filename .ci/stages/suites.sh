@@ -5,4 +5,4 @@
 source .ci/lib/builds.sh
 
 once build_slow
-tested "$debug_tests" --testing-library swift-testing --filter '^(GrapevineSimulation|Eval)Tests\.'
+tested "$debug_tests" --testing-library swift-testing --quiet --filter '^(GrapevineSimulation|Eval)Tests\.'
