@@ -102,8 +102,11 @@ in_own_network() {
 fast_malloc=GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=4096
 
 # Runs `swift build` with these arguments. Only warnings and errors are printed.
+#
+# SwiftPM passes traits to the compiler in the order of a set, and a new order compiles all again.
 built() {
-  bounded env "$fast_malloc" swift build "$@" 2>&1 | without_progress | tee "$results/built"
+  bounded env "$fast_malloc" SWIFT_DETERMINISTIC_HASHING=1 swift build "$@" 2>&1 | without_progress |
+    tee "$results/built"
 }
 
 # Runs a command that runs tests; it also fails if it finds no test.
