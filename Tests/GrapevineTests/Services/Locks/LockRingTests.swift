@@ -185,7 +185,11 @@ import Testing
   func `Leaving or closing releases all locks and fails pending requests`(
     leaves: Bool
   ) async throws {
-    let nodes = try await makeCluster("0", "100", adjust: stopTimers)
+    // The last lock waits for a change of voters, which takes several intervals.
+    let nodes = try await makeCluster("0", "100") {
+      $0.gossip.lockGrace = .milliseconds(100)
+      $0.gossip.interval = .milliseconds(500)
+    }
     let sharder = KeyNumberRing(keys: ["50", "150"])
     try await nodes[1].withLocks(prefix: "ring", sharder: sharder) { other in
       try await eventually("it knows itself") { other.owns("150") }
