@@ -177,7 +177,9 @@ import Testing
     }
   }
 
-  @Test func `A request that may have been handled is reported, and not repeated`() async throws {
+  @Test(.slow) func `A request that may have been handled is reported, and not repeated`()
+    async throws
+  {
     defer { latch.open() }
     try await withTestCluster(size: 1, configure: tolerateStalls) { cluster in
       let (holder, other) = try await start(cluster)
