@@ -56,7 +56,9 @@ struct Callgrind: ~Copyable {
     let command = [program, "bench", "--only=\(benchmark.name)", "--operations=\(count)"]
     // Use a minimal environment and a fixed hash seed, so that the counts are reproducible.
     let environment = ChildProgram.environment() + ["SWIFT_DETERMINISTIC_HASHING=1", Self.copying]
-    return try ChildProgram(tool + command, environment: environment)
+    // Debian's valgrind is a shell script, which adds the working directory to that environment.
+    let fromRoot = ["/usr/bin/env", "--chdir=/"]
+    return try ChildProgram(fromRoot + tool + command, environment: environment)
   }
 
   private func outputPath(_ operations: Int) -> String { "\(folder.path)/\(operations).counts" }
